@@ -1,6 +1,7 @@
 /**
  * Defines the options that select entries or set an entry's fields. Their values are validated by the same
- * rules that the master applies.
+ * rules that the master applies. A `selector` is an option that rejects two different values, instead of
+ * taking the last.
  *
  * A name that ends in `Field`, such as `headersField`, is the parser of an option's text (`settingField`),
  * and not a field of an entry.

@@ -51,7 +51,11 @@ export type SharedEffect =
   | { readonly do: 'renewStore' }
   | { readonly do: 'halt'; readonly why: string };
 
-/** The events that report the results of the shared effects. `random` is a number in [0, 1). */
+/**
+ * The events that report the results of the shared effects. `random` is a number in [0, 1). `generation` is
+ * copied from the `store` effect, so that the core can ignore a write that a truncation or a failed write has
+ * made obsolete.
+ */
 export type SharedEvent =
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number; readonly random: number }
   | {
@@ -127,6 +131,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       sender: () => this.sender,
       send: (to, message) => this.sendSnapshot(to, message),
       taken: (outline) => {
+        // If the store already reaches the snapshot's end, the snapshot can only replace damaged indexes,
+        // which is the repairer's task. Otherwise the core decides whether the snapshot replaces the log.
         const isHandled = this.repairer.takeSnapshot(outline);
         if (!isHandled) this.dispatch({ type: 'snapshotTaken', outline });
       },
@@ -276,6 +282,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     );
   }
 
+  /**
+   * Deletes the trimmed records up to `index`. The store deletes only whole files, unless the drop `isExact`.
+   */
   private async drop({ index, isExact, isUrgent }: DropEffect): Promise<void> {
     const { store } = this.parts;
     if (!isUrgent) await this.untilBackedUp();

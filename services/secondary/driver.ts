@@ -76,6 +76,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     // Otherwise a queued entry would wait for the injected delay of this answer, and then for its own.
     if (injector.settings.delayMs > 0 && !machine.view.matchesMaster && hasEntries(message))
       this.dispatch({ type: 'wire', message: { ...message, records: [] }, replyTo, fail: false });
+    // With LOG_REPLICATION, `arrive` logs the batch, and returns a listener that logs the faults injected
+    // into it.
     const injected = lines?.arrive(message, 'fetched');
     injector.take({ hasEntries: hasEntries(message), hand: passToMachine, lose: () => undefined, injected });
   }
@@ -134,6 +136,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
         sender: view.sender,
         outline: view.outline,
         first: view.first,
+        // A suspect node gives no records to another node's repair, because they may not be the master's.
         isSuspect: view.status === 'differs' || view.status === 'foreign',
       }),
       ask(node, message) {
@@ -154,7 +157,10 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   protected override tick(): void {
     const { machine, broker, injector, catchUp, lag } = this.parts;
+    // While the injector holds batches back, the machine does not fetch merely because the master's head is
+    // ahead.
     this.dispatch({ type: 'tick', random: Math.random(), heldBackBatches: injector.heldBackBatches });
+    // The node follows the master of its own log, so the backoff of the effect `withdraw` is reset.
     if (machine.view.status === 'ok') broker.forgetWithdrawals();
     catchUp.tick(performance.now());
     lag?.tick(performance.now());
@@ -175,6 +181,9 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
       case 'trace':
         return this.performShared(effect);
       case 'withdraw':
+        // The node has heard a master or candidate of another log, which changes the result of
+        // `reader.foreign`. The node disconnects for a backoff, and leaves its node id to another process
+        // meanwhile.
         reader.moved();
         return this.run(broker.withdraw());
       case 'probeDisk':

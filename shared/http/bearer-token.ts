@@ -79,6 +79,7 @@ export function tokenGuard(
     const grant = given === undefined ? undefined : grantGuard?.admit(ctx, given);
     if (grant !== undefined) {
       ctx.state.grant = grant;
+      // Only the route is checked here. Its handler checks the streams against `ctx.state.grant`.
       return rightFor(ctx) === 'operate' ? needsOperator(grant) : routeRefusal(ctx, grant, router);
     }
     const token = given === undefined ? null : strongestMatch(digestOf(given), activeTokens);
@@ -89,6 +90,8 @@ export function tokenGuard(
     const { rightIndex } = token;
     const mayDoEverything = rightIndex === RIGHTS.length - 1;
     if (mayDoEverything || PROBE_PATHS.has(ctx.path)) return null;
+    // `UNNAMED` covers all streams. It removes the `rlog-writer` header from appended entries, so that the
+    // caller cannot pose as a named grant.
     if (grants) ctx.state.grant = UNNAMED;
     const needed = rightFor(ctx);
     return rightIndex >= RIGHTS.indexOf(needed) ? null : notPermitted(RIGHTS[rightIndex], needed);

@@ -96,8 +96,9 @@ export class PendingAppend {
   readonly calledAt: number = performance.now();
   isSettled = false;
   /**
-   * Whether the call was refused for a resume token that may be another call's. It then shares a request only
-   * with calls that have the same token.
+   * Whether the call was refused for a resume token that may be another call's. The master checks all tokens
+   * of a request for each line, so one token that the log does not hold fails all calls. A suspect call
+   * shares a request only with calls that have the same token.
    */
   isSuspect = false;
   /** The part of the body that the next request carries. */
@@ -244,8 +245,8 @@ export class PendingAppend {
    * Returns whether the two calls may share a request. A line that waits delays the answers behind it, so the
    * calls need the same `w` and the same timeout.
    *
-   * For a bulk append, a similar deadline is enough. Otherwise updates could not share a request, because the
-   * timeout of each is the time that its reads have left over.
+   * For a bulk append, a similar deadline is enough. Otherwise calls of `update()` could not share a request.
+   * Each of them first reads its stream, and then appends with whatever is left of its timeout.
    */
   canShareWith(other: PendingAppend): boolean {
     const { isBulk, options, holds } = this.content;
@@ -274,6 +275,8 @@ export class PendingAppend {
 
   private acknowledge(receipt: Receipt | string): void {
     const isRepeated = typeof receipt !== 'string' && receipt.repeated;
+    // A new entry is appended at the end of the log, so only a repeated entry can have a lower seq than
+    // `highest`.
     if (!isRepeated || receipt.seq > (this.newest?.seq ?? 0)) this.highest = receipt;
     if (isRepeated) this.repeated += 1;
     this.acknowledged += 1;

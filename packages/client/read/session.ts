@@ -90,6 +90,8 @@ export class Session {
       source = this.client.read(...asked);
       return source;
     });
+    // A generator queues `return()` behind a pending `next()`. If the caller stops iterating while the read
+    // waits for a node, the client's read must therefore be ended directly.
     return onAbandon(entries, () => source?.return());
   }
 
@@ -141,6 +143,8 @@ export class Session {
     // If two writes have the same seq, the earlier write is the lost one.
     const write = writes.find((each) => each.seq === seq);
     if (write !== undefined) this.lost = [write];
+    // A log that has lost the entry at `seq` has lost the later entries too, so reads stop requiring
+    // `lastRead`.
     if (this.lastRead.seq >= seq) this.lastRead = { seq: 0 };
   }
 }

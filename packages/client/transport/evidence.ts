@@ -40,6 +40,7 @@ export function addressesWithEvidence(
   by: 'any' | 'master',
   now: number,
 ): string[] {
+  // `needs` is the kind of node to which the request could move. Null means that it must stay at its address.
   const isPinned = needs === null;
   const urls = isPinned ? [baseUrl] : [...cluster.besides(baseUrl), baseUrl];
   return urls.filter((url) => isEvidence(cluster.timingOf(url, by), since, now));
@@ -80,7 +81,8 @@ export function lastSentAt({ since, copies }: Waiting): number {
 }
 
 /**
- * Returns the request that may get a blind copy now, or null if there is none.
+ * Returns the request that may get a blind copy now, or null if there is none. `forMaster` holds the waiting
+ * requests that need the master. Only those whose `remedy` is `hedge` may be copied.
  *
  * If only secondaries answer probes, a request that is stuck at a frozen secondary looks like a request at an
  * overloaded master. There will never be evidence, so the client has a budget of one blind copy in each
@@ -108,9 +110,12 @@ function goesBefore(request: Waiting, other: Waiting): boolean {
 }
 
 /**
- * Returns the request's `WAIT_RANK`. The request with the lowest rank gets the blind copy. If an earlier copy
- * has not helped, the request is assumed to wait for a member, and gets the highest rank. Otherwise it would
- * take all further blind copies too.
+ * Returns how likely it is that the request is not lost, but waits for an absent member. The ranks run from
+ * `none` (a healthy master answers at once) to `usual` (waiting is the usual case). The request with the
+ * lowest rank gets the blind copy.
+ *
+ * If an earlier copy has not helped, the request is assumed to wait for a member, and gets the highest rank.
+ * Otherwise it would take all further blind copies too.
  */
 function blindCopyRankOf({ waitRank = WAIT_RANK.none, copies }: Waiting): number {
   return (copies?.count ?? 0) > 0 ? WAIT_RANK.usual : waitRank;

@@ -20,6 +20,7 @@ import type { Raft } from './raft';
 
 export function receive(raft: Raft, received: Received, step: Step): void {
   const { message, replyTo } = received;
+  // Such an epoch is corrupt. Adopting it could leave no higher epoch to campaign in.
   if (message.epoch > raft.epoch.epoch + EPOCH_JUMP_MAX) return;
   switch (message.type) {
     case 'announce':
@@ -29,6 +30,7 @@ export function receive(raft: Raft, received: Received, step: Step): void {
     case 'entries':
     case 'diverged':
     case 'trimmed':
+      // `canSend` means that this node holds the lock, or is connected and may campaign or lead without it.
       return raft.canSend ? raft.step({ type: 'fetched', message }, step) : undefined;
     case 'ack':
     case 'fetch':
@@ -43,6 +45,8 @@ export function receive(raft: Raft, received: Received, step: Step): void {
     case 'copy':
     case 'copied':
     case 'abandon':
+      // Only a secondary obeys `renew`. The other types belong to snapshot transfers and repairs, which the
+      // driver handles outside the core.
       return;
   }
 }
@@ -57,6 +61,8 @@ function checkLog(raft: Raft, message: MemberMessage, step: Step): boolean {
   const { log, node } = message;
   const isLeader = raft.phase.name === 'leader';
   const isRelated = !isForeign(log, identity);
+  // With in-memory stores, a restarted member has a new store. `readmission` gives such a member its vote
+  // back.
   readmission.recordHeard(message, isLeader);
   if (isRelated) listening.heard.record(step.now, message);
   if (!isRelated || (isLeader && extendsLog(log, identity))) {
@@ -67,6 +73,7 @@ function checkLog(raft: Raft, message: MemberMessage, step: Step): boolean {
   }
   listening.foreigners.forget(node);
   if (identity === null && log !== null) listening.hasHeardOfALog = true;
+  // A candidate may now be able to adopt a log that it lacks.
   raft.step({ type: 'logReported' }, step);
   return true;
 }
@@ -86,14 +93,16 @@ function fromSecondary(raft: Raft, message: MemberMessage, received: Received, s
 }
 
 /**
- * Records that a member is alive. A leader also detects here that the member's store was rolled back, because
- * only a leader knows what the member has acknowledged.
+ * Records that a member is alive. A leader also detects here that the member's store was *rolled back*: it
+ * holds less than it has acknowledged, which only a leader can know. The leader then answers each heartbeat
+ * or join with `renew`, until the member has taken a new store id.
  */
 function recordMember({ state, leader }: Raft, message: MemberMessage, received: Received, { now, out }: Step): void {
   const { table } = state.membership;
   const { replyTo, mayBeOvertaken = false } = received;
   const isReport = message.type === 'heartbeat' || message.type === 'join';
   table.recordHeard(now, message, out);
+  // A member that cannot receive still sends heartbeats and joins, so these do not show that its inbox works.
   const isAnswer = !isReport;
   if (replyTo !== null) state.inboxes.record(now, message.node, replyTo, isAnswer);
   if (!isReport) return;
@@ -153,9 +162,13 @@ function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): voi
   if (hasPreVotes && (isLaterBranch || isLaterEpoch || isLostElection)) raft.becomeFollower(epoch, step);
 }
 
+/**
+ * Records the announcing leader as the owner of the lock. It is called only while this node is locked out.
+ */
 function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: Step): void {
   const { node, httpUrl, log, equal: isAllPromotable } = message;
   const { broker, hardState, settings } = state;
+  // A standby with a fixed role never leads a log whose nodes are all promotable, so the operator is told.
   if (isAllPromotable && broker.owner?.isAllPromotable !== true && settings.promotable !== true)
     step.out.push(trace('error', 'standby.useless', { peer: node }));
   broker.recordOwner({ node, httpUrl, log, ...(isAllPromotable && { isAllPromotable }) });

@@ -32,7 +32,13 @@ export class OperatorRequests {
     return this.pending.ask<'memberChange'>((request) => ({ type, request, node }));
   }
 
-  /** Asks the core to force, and resolves with its plan. Nothing is forced if `confirmLock` returns false. */
+  /**
+   * Asks the core to force, and resolves with its plan. Nothing is forced if `confirmLock` returns false.
+   * @param begin `best` continues the best log that can be reached, and `new` bootstraps a log where there is
+   * none
+   * @param approved the id of the plan that the operator has approved. If it is absent, any plan may be
+   * carried out.
+   */
   async force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan> {
     if (!(await this.confirmLock())) return UNCONFIRMED;
     return this.pending.ask<'force'>((request) => ({

@@ -44,6 +44,7 @@ export class StateBook {
       this.known.set(node, null);
       this.changes.set(node, null);
     } else if ('role' in change) {
+      // A change that includes `role` is a whole report, and replaces all that was known of the node.
       this.known.set(node, { ...change });
       this.changes.set(node, { ...change });
     } else if (known !== undefined && known !== null) {

@@ -94,6 +94,7 @@ export class Erasure {
     const { message, headers } = isOfStream || replacement === undefined ? BLANK : replacement;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);
     if (message !== '' && entry.message === '' && isErased(entry)) this.unblanked.push(seq);
+    // The writer is the name of the grant that appended the entry. Its header survives the erasure.
     const writer = writerOf(entry);
     const marked = { ...headers, ...(writer !== undefined && { [WRITER_HEADER]: writer }), [ERASED_HEADER]: 'true' };
     if (headers !== undefined && headersFault(marked) !== null)

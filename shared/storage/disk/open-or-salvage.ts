@@ -73,16 +73,21 @@ export interface OpenOrSalvageOptions extends DiskOptions {
  */
 export async function openOrSalvage(given: OpenOrSalvageOptions): Promise<OpenedOrSalvaged> {
   await refuseFailingDisk(given);
+  // From here on, an unreadable sector reads as bytes that fail every checksum, so it counts as ordinary
+  // damage.
   const options = { ...given, fileSystem: toleratingBadSectors(given.fileSystem) };
   // An interrupted installation or repair may have left the folder without store.json. Its salvage.json or
   // repair.json then names the log.
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
   const report = options.onRepair ?? (() => undefined);
+  // A crash may have interrupted a change to a segment. A *rewrite* replaces the file by a copy, a *patch*
+  // overwrites damaged bytes in place, and a *split* divides the file at a trim point.
   await finishRewrite(options);
   await withBallast(options, () => finishPatch(options));
   await withBallast(options, () => finishSplit(options));
   let change = await withBallast(options, () => resume(options));
+  // An *adoption* replaces the store's base and indexes with those of another node's snapshot.
   await withBallast(options, () => finishAdoption(options, report));
   for (let repairs = 0; ; repairs += 1) {
     const found = await openOrFind(options);
@@ -152,6 +157,8 @@ async function repair(location: StoreLocation, plan: RepairPlan): Promise<Change
 /** Tries to open the store. Resolves with the open store, or with the reason why it needs a repair. */
 async function openOrFind(options: OpenOrSalvageOptions): Promise<OpenedDiskStore | Finding> {
   if (await isRenewalAsked(options)) {
+    // A renewal names `damage` if the node has asked to set aside the records after `keptIndex` because of
+    // that damage. Otherwise the node has found that it lost acknowledged records.
     const { damage, keptIndex } = await readRenewal(options);
     if (damage !== undefined) return { why: 'damaged', what: `${options.directory}: ${damage}`, keptIndex };
     const what = `${options.directory}: other nodes hold more of the log than this store, which had acknowledged it`;
@@ -161,6 +168,8 @@ async function openOrFind(options: OpenOrSalvageOptions): Promise<OpenedDiskStor
     return await openDiskLogStore(options);
   } catch (error) {
     if (!(error instanceof StorageError) || (error.code !== 'damaged' && error.code !== 'rolled-back')) throw error;
+    // A `TornUnit` means that the log ends inside an atomic append. The repair then keeps only the records
+    // before that append.
     return { why: error.code, what: error.message, keptIndex: error instanceof TornUnit ? error.keptIndex : undefined };
   }
 }

@@ -86,6 +86,7 @@ export function stateOf(lane: Lane, head: number, seq: number): CellState | null
 }
 
 function stateOfHeld({ commit, foreignLog, differsAt }: Lane, seq: number): CellState {
+  // `differsAt` is the seq of the first entry that differs from the master's, or 0 while it is being located.
   const differs = differsAt !== null && differsAt > 0 && seq >= differsAt;
   if (foreignLog !== null || differs) return 'other';
   return seq <= commit ? 'committed' : 'held';

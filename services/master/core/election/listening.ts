@@ -28,6 +28,7 @@ export class Listening {
 
   /** @param silenceMs the longest time for which a node that is up sends no message */
   constructor(private readonly silenceMs: number) {
+    // A report that is not repeated within this time is forgotten.
     this.heard = new HeardLogs(2 * silenceMs);
   }
 

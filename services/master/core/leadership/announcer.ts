@@ -74,6 +74,7 @@ export class Announcer {
     this.durableAtTicks = [durableOneTickAgo, durableIndex];
     if (now >= this.nextBroadcastAt) return this.announceToAll(now, leadership, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
+    // `replicatedIndex` is the index up to which a majority of the voters has stored the log.
     const isQueueLate = durableIndex > this.last.headIndex && leadership.replicatedIndex < durableTwoTicksAgo;
     const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
     if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, leadership, out);
@@ -88,6 +89,7 @@ export class Announcer {
   announceToMembers(now: number, leadership: Leadership, out: MasterEffect[]): void {
     if (!leadership.isConfigurationDurable) return;
     const message = this.nextForAll(now, leadership);
+    // `take` leaves out the members that have left too many messages unanswered.
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
 
@@ -100,6 +102,11 @@ export class Announcer {
     out.push({ do: 'broadcast', message: this.announcement(leadership) });
   }
 
+  /**
+   * Sends an announcement to one queue, and starts no read round. If the master has taken the lock again and
+   * waits for a round to confirm that, the announcement repeats the last round. A member that has just
+   * reconnected can then answer that round too.
+   */
   announceTo(queue: string, leadership: Leadership, out: MasterEffect[]): void {
     if (leadership.isConfigurationDurable)
       out.push({ do: 'send', to: queue, message: this.announcement(leadership, leadership.reads.repeatedRound) });
@@ -118,12 +125,15 @@ export class Announcer {
   private announcement(leadership: Leadership, round: number | null = null): MessageOf<'announce'> {
     const { self, log, members, adapter, stalls } = this.parts;
     const { node } = self;
+    // `advertisedCommit` is the commit index, or 0 while that index may lie inside a unit after a snapshot.
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
+    // The entries below this seq are to be purged, so 1 means that there is no purge.
     const { purgeSeq: purge } = log;
     const positions = { headIndex, head, commit, ...log.trimFields, ...(purge > 1 && { purge }) };
     const reserve = members.lacksSpace ? ({ useReserve: true } as const) : {};
     const { httpUrl } = adapter;
     const removed = [...members.removed];
+    // Only the configuration of a log of promotable nodes has the field `nodes`.
     const areAllPromotable = log.outline.newestConfiguration().members?.nodes !== undefined;
     const equal = areAllPromotable ? ({ equal: true } as const) : {};
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };

@@ -2,9 +2,13 @@
  * Lists the consumers and their lag for `GET /consumers`. A consumer is omitted if an operator has retired it
  * (`rlog consumer retire`) or purged its entries.
  *
- * A consumer's *backlog* is its committed input after its position (backlog.ts). An entry that has not been
- * read yet is assumed to be input. The lag is thus an upper bound at first, and becomes exact as requests
- * read the entries.
+ * A consumer's *backlog* is its committed input after its position (backlog.ts). The lag is the sum of two
+ * parts: `count` entries were found to be input, and `unread` entries are assumed to be. The lag is thus an
+ * upper bound at first, and becomes exact as requests read the entries. `isCounted` means that all `unread`
+ * entries are known to be input without a read.
+ *
+ * The work is done in *steps* (`read.step`). Each step waits its turn in the node's read queue, and reports
+ * its cost in bytes.
  */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import type { ConsumerInput } from '#protocol/consumer-input';
@@ -149,7 +153,10 @@ function needsReading({ isRetired, unread, isCounted, oldestMs }: Backlog): bool
   return !isRetired && unread > 0 && (!isCounted || oldestMs === null);
 }
 
-/** Returns the age of a backlog's oldest entry, or null if its time is not known. */
+/**
+ * Returns the age of a backlog's oldest entry, or null if its time is not known. `oldestMs` is null if that
+ * entry has not been read, and -Infinity if it was trimmed before it was read.
+ */
 function ageMsOf(oldestMs: Backlog['oldestMs']): number | null {
   return Number.isFinite(oldestMs) ? Math.max(0, Date.now() - Number(oldestMs)) : null;
 }
