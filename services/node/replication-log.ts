@@ -70,6 +70,7 @@ export class ReplicationLog {
 /** Returns the range of the entries among these records, or null if all are control records. */
 export function seqsOf(records: readonly LogRecord[]): Seqs | null {
   const first = records.find(({ control }) => control === null);
+  // A control record has the seq of the last entry before it, so the last record may be of either kind.
   const last = records.at(-1);
   return first === undefined || last === undefined ? null : { first: first.seq, seq: last.seq };
 }

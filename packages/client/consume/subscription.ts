@@ -91,11 +91,13 @@ export class Subscription {
       throw new TypeError(`after must be a token that a handler was given, or a seq, not "${this.after}"`);
     const input = inputIn(options);
     this.input = input;
+    // The machinery is shared with consumers, and the name '' tells it that this is a subscription.
     const work = (job: Job): Promise<void> =>
       new ConsumerRun(log, job, { ...options, name: '' }).perform((signals) => this.start(log, resumePoint, signals));
     this.job = new Job({ log, name: '', input, signal, work });
     this.job.token = isToken(resumePoint) ? resumePoint : undefined;
     const isStartKnown = after !== null || (startAt ?? 'oldest') === 'oldest';
+    // A resume token begins with its seq, so `parseInt` gives the start position for a token and a seq alike.
     if (isStartKnown) this.job.reach(Number.parseInt(resumePoint, 10));
     this.done = this.job.done;
   }
@@ -133,6 +135,7 @@ export class Subscription {
   private suffixAfter(resumePoint: string): string {
     const { input, options, after } = this;
     const own = digestOf(input);
+    // The digests are ordered from the newest input to the oldest. A token without a suffix is not checked.
     const digests = after === resumePoint ? [own] : after.slice(resumePoint.length + 1).split('_');
     const skipWarning = `skips the entries after ${Number.parseInt(resumePoint, 10)} that the input of its token has and ${inputJson(input)} has not`;
     const isEarlierInput = digests.indexOf(own) > 0;
@@ -160,6 +163,10 @@ export class Subscription {
     return token;
   }
 
+  /**
+   * Resolves the start position, and returns the callbacks through which the run hands over batches
+   * (`handle`) and progress without entries (`save`).
+   */
   private async start(log: StreamLog, resumePoint: string, { closed, failed, activity }: Signals): Promise<Sink> {
     const { input, handler, options } = this;
     const { after = null, onProgress } = options;
@@ -177,12 +184,15 @@ export class Subscription {
     if (found !== null) await save({ token: found });
     return {
       source: { name: '', input, after: found ?? resumePoint, isOldest: startAt === 'oldest' },
+      // `onProgress` may overwrite a later token, so the run must not call `save` after a failed batch.
       isSaveConditional: false,
       handle: async ({ entries, last }) => {
         const token = last.token + suffix;
+        // Every attempt is the last, because a subscription does not retry its handler.
         const call = { name: '', seq: entries[0]?.seq, failed, isLast: true };
         await watched((signal) => handler(entries, { token, previous, signal }), call, options);
         previous = token;
+        // The handler stores the token itself, so the run need not call `save` for this batch.
         return 'saved';
       },
       save,

@@ -205,6 +205,7 @@ export class Nodes {
     options: RequestOptions,
   ): AsyncGenerator<Item, void> {
     let spec = nextSpec();
+    // The effect is `read`, `idempotent` (a write that may be sent twice) or `once` (a write that must not).
     const effect = effectOf(spec);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
     let outdatedNodes = 0;
@@ -260,8 +261,10 @@ export class Nodes {
           attempt.abort();
           if (interruption !== undefined) throw call.errorFor(interruption);
           if (!(thrown instanceof RlogError)) throw thrown;
+          // If the request itself was not sent, for example because `/livez` failed, it has stored nothing.
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
+          // A copy was sent, and may have been stored whatever the original's error says.
           if (effect === 'idempotent' && attempt.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           // A node of an earlier release lacks a feature that another node may have, so each node is tried
@@ -397,6 +400,7 @@ export class Nodes {
     // A proxy's sign-in page has status 200, so HTML counts as a refusal too.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
       const refusal = await reply.refusal();
+      // A node that sheds load is reachable, so `recordFailure` lets later requests reuse its connections.
       attempt.isShed = response.status === 429 || isRefusal(refusal, 'overloaded');
       throw refusal;
     }
@@ -425,6 +429,7 @@ export class Nodes {
         next = baseUrlOf(response.url, spec.path);
       }
       const isRedirected = isHidden || response.status === 307;
+      // `/livez` needs no token, so its success does not show that the token is valid.
       if (this.token !== null && response.status < 400) this.token.wasAccepted ||= spec.path !== '/livez';
       if (!isRedirected) this.record(baseUrl, spec, response, askedAt);
       if (!isRedirected || next === null || this.wouldLeak(baseUrl, next)) return { baseUrl, response };
@@ -512,6 +517,7 @@ export class Nodes {
         isFresh: this.cluster.takeFreshConnectionFlag(baseUrl) || spec.isFresh === true,
       });
     } catch (error) {
+      // The connection has failed, so the address counts as possibly unreachable until a node answers there.
       if (!signal.aborted) this.cluster.recordUnproven(baseUrl);
       throw signal.reason instanceof RlogError ? signal.reason : lostError(baseUrl, error);
     }

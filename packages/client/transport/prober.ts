@@ -26,6 +26,7 @@ export type SendProbe = (url: string, subject: Subject, attempt: Attempt, connec
  */
 export interface ProbeOrder {
   readonly url: string;
+  /** `life` asks `/livez` whether a node responds. `positions` asks an empty read for the head and commit. */
   readonly subject: Subject;
   readonly since: number;
   readonly everyMs: number;
@@ -78,7 +79,9 @@ export class Prober {
       .catch((error: unknown) => {
         // A probe that `abandon` has aborted says nothing about the node.
         if (!this.inFlight.has(attempt)) return;
+        // Null records a failed probe. `now` is still the time at which the probe was sent.
         this.cluster.record(url, null, now);
+        // The address has a silence until a node answers there. Its `failure` is null after a timeout.
         const silence = this.cluster.silenceAt(url);
         if (silence !== undefined) silence.failure = attempt.signal.aborted ? null : networkFailureOf(error);
         // Raise the address's estimated response time only if the probe has timed out and no later probe was

@@ -39,12 +39,18 @@ export class HttpReader implements LogReader {
     }
   }
 
+  /**
+   * Yields the entries that match the filter, and then a `ScanEnd` that says where to continue. With
+   * `partial`, the node answers after a bounded scan, even if it has found fewer than `limit` entries.
+   */
   async *matches(query: ReadQuery, filter: EntryFilter): AsyncIterable<Entry | ScanEnd> {
     try {
       const response = await this.send({ ...query, ...filter, partial: true });
       const next = response.headers.get('Rlog-Next');
       if (!response.ok || next === null) return yield* this.filterInPage(query, filter, response);
       yield* entriesOf(response);
+      // `Rlog-First` is the first retained seq. A scan of the whole log stops there without an error, whereas
+      // a read that reaches a stream's trimmed entries gets 410.
       const isTrimmed = query.stream === undefined && Number(response.headers.get('Rlog-First')) > 1;
       const endReason = isTrimmed ? 'trimmed' : 'none';
       // `Rlog-Next` is 0 if the scan has no next page.
@@ -66,6 +72,7 @@ export class HttpReader implements LogReader {
   async streams(query: StreamsQuery): Promise<StreamsPage> {
     const { items, headers } = await this.list<StreamsPage['streams'][number]>('streams', query);
     const from = Number(headers.get('Rlog-Next'));
+    // All pages of a listing describe the same commit: `at` is its seq, and `holds` is its resume token.
     const cursor = { at: Number(headers.get('Rlog-Commit')), holds: headers.get('Rlog-Position') ?? '', from };
     return { streams: items, next: from === 0 ? null : cursor };
   }

@@ -39,6 +39,7 @@ export interface ProcessHost {
     readonly isPromotable?: boolean;
     readonly messageBytesMax?: number | undefined;
   };
+  /** The secondaries that run an older release, which does not know log format 3. */
   readonly olderNodes: ReadonlySet<string>;
   step<Effect extends { do: string }>(
     process: SimProcess,
@@ -48,6 +49,7 @@ export interface ProcessHost {
   ticked(process: SimProcess): void;
   changeRole(process: SimProcess, role: 'master' | 'secondary', delayMs: number): void;
   installSnapshot(process: SimProcess): void;
+  /** Whether an injected fault keeps the node from connecting to the broker. */
   isBarred(node: string): boolean;
   halted(node: string, why: string): void;
   renewStore(node: string): void;
@@ -247,7 +249,10 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     });
   }
 
-  /** The connection for outgoing wire messages. While it is null, they are dropped. */
+  /**
+   * The connection for outgoing wire messages. While it is null, they are dropped. `control.up` is the
+   * control session's connection, or null while that session is not up.
+   */
   private get outbox(): Connection | null {
     if (this.isBlocked) return null;
     if (this.control !== null) return this.control.up;
@@ -332,9 +337,12 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   }
 
   /**
-   * Fetches a snapshot from the owner of the queue `to`. If `to` is null, that queue is the lock under its
-   * first name (`REPLIES`). One delay stands for the transfer of all pieces. Nothing arrives if the source
-   * has become unreachable or has dropped more records meanwhile.
+   * Fetches a snapshot from the owner of the queue `to`. If `to` is null, the source is the owner of the
+   * lock's queue `REPLIES`. The fallback names of that queue (shared/protocol/exclusive-names.ts) are not
+   * tried.
+   *
+   * One delay stands for the transfer of all pieces. Nothing arrives if the source has become unreachable or
+   * has dropped more records meanwhile.
    */
   protected takeSnapshot({ to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.awaitedSnapshotBase === baseIndex) return;
@@ -349,6 +357,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const source = this.world.processes.get(owner.node);
       if (source === undefined || source.disk.base !== baseIndex) return;
       this.snapshot = source.disk.durableRecords.slice(0, baseIndex);
+      // A format record upgrades the log to format 3, which an older release cannot follow.
       if (this.isOlder && hasFormatRecord(this.snapshot)) return;
       const outline = new LogOutline();
       for (const record of this.snapshot) outline.append(record);
@@ -367,6 +376,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    */
   tellBlocked(blocked: boolean): void {
     if (this.control !== null) return;
+    // `down` sends from the broker down to the node, with the network's delay. It does not end the
+    // connection.
     this.connection?.down(() => this.enter(() => this.setBlocked(blocked)));
   }
 
@@ -383,6 +394,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       if (to === 'control exchange') this.world.broker.exclusive.broadcast(connection, envelope);
       else this.world.broker.exclusive.send(connection, to, envelope);
     };
+    // `up` sends from the node up to the broker, and calls `route` on arrival.
     connection.up(route, { envelope, via: to.startsWith(REPLIES) ? 'replies' : 'control' });
   }
 

@@ -55,8 +55,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /**
    * The nodes that may never have held the log, because it is still being set up (it is *young*). They are
-   * the members that have never been voters, and the nodes on which SECONDARIES and the configuration
-   * disagree. With open membership, nodes that have not joined yet are not included.
+   * the members that have never been voters, and the nodes on which the setting SECONDARIES and the
+   * configuration disagree. With open membership, a node becomes a member by joining, so the list omits nodes
+   * that have not joined yet.
    */
   get young(): readonly string[] {
     return this.outline.newestConfiguration().members === null ? [] : this.state.membership.young;
@@ -218,6 +219,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.members.filter((node) => membership.table.purgedSeqOf(node) < log.recordedPurgeSeq);
   }
 
+  /** The time at which a write last failed without breaking the store, or -Infinity if none has. */
   get storeFailedAt(): number {
     return this.state.storeFailedAt;
   }
@@ -316,11 +318,16 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    */
   unsatisfiable(writeConcern: WriteConcern): { readonly w: number; readonly nodes: number } | null {
     if (this.phaseName !== 'leader') return null;
+    // The *unlisted* nodes are in SECONDARIES, but not yet in the configuration. They already count.
     const nodes = nodeCount(this.members.length + this.state.membership.unlistedCount);
     const w = requiredAcks(writeConcern, nodes);
     return w > nodes ? { w, nodes } : null;
   }
 
+  /**
+   * Returns a member's state as it is reported. The member counts as a voter only if it is among the
+   * `committedVoters`, and the seq that it has acked is limited to the head.
+   */
   member(now: number, id: string): MemberState & { readonly voter: boolean } {
     const state = this.state.membership.stateOf(now, id);
     return {
@@ -338,6 +345,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /** Whether the newest configuration is committed, and has every node as a voter. */
   get isConfigurationComplete(): boolean {
+    // `unlistedCount` counts the nodes in SECONDARIES that the configuration does not name yet.
     const { promotions, unlistedCount } = this.state.membership;
     const isCommitted = this.outline.newestConfiguration().index <= this.commitIndex;
     return isCommitted && unlistedCount === 0 && promotions.withoutVote(this.commitIndex).length === 0;
@@ -410,6 +418,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return canCommit || force.keepsLock(now);
   }
 
+  /**
+   * Returns the state of the nodes that accompanies a refusal, such as the quorum and the missing members.
+   */
   situation(now: number): Situation {
     return this.state.membership.situation(now);
   }

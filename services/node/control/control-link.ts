@@ -312,7 +312,10 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
   }
 }
 
-/** Makes the options of a control connection. `missedMs` is the result of `missedHeartbeatsMs`. */
+/**
+ * Makes the options of a control connection. `missedMs` is the time within which a running node is heard
+ * from, even if one heartbeat is lost (`missedHeartbeatsMs`).
+ */
 export function controlOptionsOf(adapter: AdapterOptions, missedMs: number): ControlOptions {
   return { ...adapter, expiresMs: missedMs, controlSilenceMs: 2 * missedMs };
 }

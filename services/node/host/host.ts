@@ -148,9 +148,12 @@ export class NodeHost<T extends RoleInstance> {
 
   private async replace(plan: RoleInstancePlan<T>, reason: Reason): Promise<boolean> {
     this.release(reason === 'change' ? 'deposed' : undefined);
+    // At a role change, the store stays open when the old role stops, and the next role gets it.
     this.stores.isPassedOn = reason === 'change';
     if (this.current !== null) await stopWithin(LIMITS[reason].closeMs, this.current.instance.node, this.stores);
     this.current = null;
+    // A shutdown skips the open of a repair, which may take minutes. After a role change, the store may still
+    // be open. The next instance is then built but not started, and `stop` closes the store through it.
     if (this.isStopping && reason === 'repair') return false;
     const { node } = await this.open(plan);
     if (this.isStopping) return false;
@@ -164,6 +167,7 @@ export class NodeHost<T extends RoleInstance> {
     const ending = new AbortController();
     setMaxListeners(0, ending.signal);
     const fail = (error: unknown) => this.handle.fail(error);
+    // This callback restarts the role within the process, unlike `handle.restart`, which exits.
     const restart = (error: unknown) => void this.repair(plan, ending.signal, error).catch(fail);
     const store = await this.stores.open(logger, (error) => (isDamage(error) ? restart(error) : this.exit(error)));
     const instance = plan.create({ store, logger, brokers, metrics, fail, restart }, ending.signal);

@@ -1,11 +1,19 @@
 /**
  * Runs a secondary (Raft's follower) as a state machine without I/O: `step(now, event) → effects`. This file
  * handles the connection, elections and announcements, and replication.ts handles records. Both act on the
- * parts in parts.ts, and view.ts exposes the state.
+ * parts in parts.ts, and view.ts exposes the state. These parts need an introduction:
+ *
+ * - `ballot` holds the epoch and the vote. It is not `isDurable` while a new epoch or identity is being
+ *   saved.
+ * - `gap` decides when to fetch missing records.
+ * - `integrity` compares checksums with the master. It `agrees` until a mismatch shows that the logs
+ *   *differ*.
+ * - `reporter` builds the messages to the master. A *join* describes this node's store and the end of its
+ *   log.
  *
  * In each new epoch, the node first compares its log with the new master's. The log is *unchecked* until
- * then, and the node neither appends nor acks any record. Afterwards the log is *synced*, which means that it
- * is a prefix of the master's log. The word says nothing about fsync or about lag.
+ * then, and the node neither appends nor acks any record. Afterwards the log is *synced* (`matchesMaster`),
+ * which means that it is a prefix of the master's log. The word says nothing about fsync or about lag.
  *
  *     unchecked ──a delivered or fetched batch continues this log──▶ synced
  *     unchecked ──`diverged`──▶ unchecked (truncate the conflicting tail, and fetch again)
@@ -89,6 +97,7 @@ export class SecondaryMachine {
     if (this.isReplaced) return out;
     this.parts.timer.advance(now);
     this.handle(now, event, out);
+    // After every event, the node checks whether records are missing, and fetches them if that is due.
     this.replication.repair(now, event.type === 'tick' ? event.random : null, out);
     return out;
   }
@@ -113,6 +122,8 @@ export class SecondaryMachine {
         out.push(trace('error', 'node.duplicate-id', { node: self.node }));
         return undefined;
       case 'entriesMissing':
+        // This node's entries queue does not exist. A join reports that to the master, which declares the
+        // queue.
         session.recordMissing();
         return reporter.claimMissingQueueReport(now) ? this.join(now, out) : undefined;
       case 'wire':
@@ -235,6 +246,7 @@ export class SecondaryMachine {
     if (to === null || node === self.node || !integrity.agrees) return;
     const isOwnLogAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
     const mayLead = reporter.voteAbilities.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
+    // A node that would be a better master than the asker refuses for a limited time.
     const granted = timer.isMasterLost(now) && preVote.grants(now, node, isOwnLogAhead && mayLead);
     out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.sender, ...self, round, granted } });
   }
@@ -242,6 +254,7 @@ export class SecondaryMachine {
   /** Handles a message from the control queue. */
   private control(now: number, { message, replyTo, fail }: Received, out: SecondaryEffect[]): void {
     const { ballot, integrity, session } = this.parts;
+    // Such an epoch is corrupt. Adopting it could leave no higher epoch to campaign in.
     if (message.epoch > ballot.epoch + EPOCH_JUMP_MAX) return undefined;
     if (!ballot.accepts(message)) return this.refuseForeign(now, message, replyTo, out);
     if (message.type === 'claim' || message.type === 'announce') this.hear(now, message, replyTo, out);
@@ -255,6 +268,7 @@ export class SecondaryMachine {
       case 'prevoted':
         return this.parts.preVote.recordAnswer(now, message);
       case 'entries':
+        // While the logs differ, only the batch's checksum is used, to search for the first differing record.
         if (!integrity.agrees) return integrity.recordTheirs(now, message, out);
         return session.paused ? undefined : this.replication.entries(now, message, { tag: null, fail }, out);
       case 'diverged':
@@ -367,9 +381,11 @@ export class SecondaryMachine {
     if (!ballot.follows(message)) return this.replication.fence(now, out, replyTo);
     if (!ballot.isDurable || ballot.learnIdentity(message, out)) return;
     this.parts.reporter.joinIfMoved(now, out);
+    // The announcement carries a read round, for which this node confirms that it still follows the master.
     if (message.round !== undefined) this.parts.reporter.confirm(message.round, this.view.ackedIndex, out);
     foreign.clear();
     if (master.isSilent(now)) gap.endBackoff(now);
+    // The master now lets members with a full disk use their reserve, so the missing records may fit.
     if (message.useReserve && !master.needsReserve) gap.resume();
     master.record(now, message);
     log.drops.learnPurge(message.purge);

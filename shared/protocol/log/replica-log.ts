@@ -260,6 +260,8 @@ export class ReplicaLog {
    * to the trim records and the trim point.
    */
   lastInputBelow(seq: number): number {
+    // Each source gives an upper bound, which is `seq` − 1 if it knows nothing. The smaller of the two is
+    // the more precise.
     return Math.min(
       this.mutableOutline.lastInputBelow(seq),
       this.trimPoint.lastInputBelow(seq, this.mutableOutline.identity),
@@ -364,6 +366,7 @@ export class ReplicaLog {
 
   /**
    * Marks the group that was being written as durable.
+   * @param generation the number from the write's `store` effect. Each truncation begins a new generation.
    * @param checksum the running CRC-32 at the group's last record
    * @returns the group's records. If the log was truncated since the write began, the list is empty and
    * nothing changes.
@@ -522,8 +525,10 @@ export class ReplicaLog {
     const parting = this.mutableOutline.partingPoint({ index: prevIndex, epoch, reign });
     if (parting !== null) return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting } };
     if (prevIndex < this.base) return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: this.base } };
+    // A fetch with `probe` asks for a batch without records.
     const lastIndex = fetch.probe ? prevIndex : this.durableIndex;
     const header = this.header(prevIndex, sender);
+    // `answerTo` names a separate queue for the records, so that they delay no other message.
     return { do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum };
   }
 

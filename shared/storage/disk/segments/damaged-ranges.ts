@@ -1,6 +1,11 @@
 /**
  * Finds the damaged ranges of a segment, once a scan has met a bad frame.
  *
+ * A *frame* is a header and a record. The header has a CRC of its own, and holds the *running CRC* of all
+ * records up to this one. A `ScanPosition` lies between two frames: it has the index, the end offset and the
+ * running CRC of the frame before it. A `FoundFrame` is an intact header, and also serves as the position
+ * *after* its frame.
+ *
  * It is not enough to resume at the next intact frame header. A disk can write a sector to the wrong place,
  * and the headers in such a *misplaced* sector are intact too. So the search collects all *chains* of
  * consecutive frames. It trusts the sequence of chains that ascends in index and offset and accounts for the
@@ -100,12 +105,18 @@ export function seqBefore({ seq, kind }: Pick<FoundFrame, 'seq' | 'kind'>): numb
   return seq - Number(kind !== FrameKind.control);
 }
 
+/**
+ * Groups the frames into chains. A frame whose record is intact extends the chain that ends directly before
+ * it. Any other frame begins a new chain, if its index and offset are possible here and some chain can
+ * precede it. Chains that run past `end.index` are omitted, except for the chain at the start.
+ */
 async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<Chain[]> {
   // `foundIn` rejects a frame that reaches the end of the span, unless its index is `lastIndex`. If that
   // index is unknown, the span is made one byte longer, so that the last frame of the file is still accepted.
   const span = { position: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
   const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
   for (const [frame, isIntact] of framesIn(bytes, start)) {
+    // Unlike the offset of a position, this `offset` is where the frame begins.
     const { index, offset, size, running, runningBefore } = frame;
     const crossesTurnBoundary = (offset % TURN_BYTES) + size >= TURN_BYTES;
     if (crossesTurnBoundary) await nextTurn();
