@@ -117,7 +117,10 @@ export function force(options: ForceOptions, clients: readonly RlogClient[], ope
 }
 
 class Force {
-  /** The id of the plan that was approved last, or null if no plan has been shown yet. */
+  /**
+   * The id of the last plan that was approved or put to the operator, or null if no plan has been shown yet.
+   * It is set before the prompt, because a declined prompt ends the command.
+   */
   private approved: string | null = null;
   /** The last text that was shown to the operator. A poll that yields the same text does not repeat it. */
   private told = '';
@@ -221,9 +224,12 @@ class Force {
       if (this.keptSeq !== null) this.tell(HALFWAY);
       await this.operator.confirm(log);
       this.waitingSince = performance.now();
+      // The plan may have changed while the prompt was open, so it is fetched again before it is ordered.
       return this.tryOrder();
     }
     const keptSeqBefore = this.keptSeq;
+    // The id of a plan that gives up damaged entries begins with `damaged:`. Its order is the first of the
+    // two steps.
     const setsDamageAside = id.startsWith('damaged:');
     if (setsDamageAside) {
       this.keptSeq = plan.lastSeq ?? 0;
@@ -317,6 +323,10 @@ function isLeading({ role, status }: MasterHealth): boolean {
   return role !== 'secondary' && ['ok', 'degraded', 'read-only'].includes(status);
 }
 
+/**
+ * Returns whether the log was forced between the two reports. A force changes both the branch and
+ * `forcedEpoch`, which is the epoch of the last force.
+ */
 function hasBranched(now: MasterHealth, before: MasterHealth): boolean {
   return now.branch !== before.branch || now.forcedEpoch !== before.forcedEpoch;
 }

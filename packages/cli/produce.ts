@@ -5,6 +5,9 @@
  * (`mayBeStored` describes an exception for older masters.) The first failure stops the input, and is
  * reported once, with its line and the number of entries that were stored.
  *
+ * An error's `stored` says whether the failed append is in the log: true, false or 'unknown'. Unless it is
+ * false for the first failure, some lines are *in doubt*, and the report says that they may be in the log.
+ *
  * In this file, a *run* is a series of separate entries that are passed to the writer in one call
  * (`appendEach`), which saves CPU time. A *unit* is one entry, or several entries that are appended
  * atomically.
@@ -269,6 +272,9 @@ class Producer {
     if (stored.length > 0) await this.count(stored);
     for (const { unit, isRun, outcome } of answered.slice(stored.length)) {
       if (outcome instanceof RlogError) {
+        // A master of an older release continues after a refused line. A later run can then store some
+        // entries and fail too. Its error replaces the receipts of those entries, so `mayBeStored` would
+        // overlook them.
         if (this.failure !== null && isRun && isPartlyStored(unit, outcome)) this.lastDoubtfulLine = lastLineOf(unit);
         this.failure ??= isRun ? this.failureIn(unit, outcome) : { line: unit[0].line, error: outcome, unit };
         this.stop.abort(outcome);
@@ -310,6 +316,8 @@ class Producer {
   private report({ line, error, unit }: Failure): number {
     const { host, output } = this.context;
     const { entries } = this.counts;
+    // With `predecessor-lost`, a new master lacks entries that its predecessor had acknowledged. The counted
+    // entries are then not all in the log, so the line from which to continue is unknown.
     const isLostInFailover = error instanceof RefusedError && error.kind === 'predecessor-lost';
     const isPrefixKnown = !isLostInFailover && this.lastDoubtfulLine === 0;
     const namedLines = linesNamedBy(error, unit);
@@ -332,13 +340,15 @@ class Producer {
       const state = isLostInFailover
         ? `${count} acknowledged, but a failover lost the last of them; --w majority prevents that.`
         : `${count} stored, ${rest}.`;
+      // The message normally names the line that the master blames. With `ids-known` the master lists the
+      // lines that the log already has, so the message names the first line of the atomic append instead.
       const blamedLine = isRefusal(error, 'ids-known') || !isPrefixKnown ? line : (namedLines[0] ?? line);
       const cause = `${error instanceof InputError ? '' : `line ${blamedLine}: `}${inOneLine(messageOf(error))}`;
       const unitNote = blamedLine === line ? '' : ` Nothing of its atomic append, from line ${line}, was added.`;
       host.printToStderr(`rlog: ${cause.replace(/\.$/, '')}; ${state}${unitNote} ${advice}`);
     }
     const code = exitCodeOf(error);
-    // Exit code 4 promises that nothing was stored.
+    // `EXIT.unreachable` promises that nothing was stored.
     const isPartlyLoaded = code === EXIT.unreachable && entries > 0;
     return !isPrefixKnown || isPartlyLoaded ? EXIT.unknown : code;
   }

@@ -47,8 +47,10 @@ export interface MasterSettings extends NodeSettings {
    */
   readonly isNominated?: boolean;
   readonly secondaries: readonly string[];
+  /** If true, unknown nodes may join the log. */
   readonly openMembership: boolean;
   readonly defaultWriteConcern: WriteConcern;
+  /** If false, there is no voting and no read-only mode, so acknowledged entries can be lost. */
   readonly quorumAppend: boolean;
   /** The format that this node gives a log if it bootstraps one. */
   readonly logFormat: LogFormat;
@@ -58,6 +60,7 @@ export interface MasterSettings extends NodeSettings {
   readonly unhealthyAfterMs: number;
   /** The maximum size of an entry's message, in UTF-8 bytes. */
   readonly messageBytesMax: number;
+  /** The limit on the bytes of entries that are not yet synced, or not yet confirmed by the broker. */
   readonly inFlightBytesMax: number;
   /**
    * The number of recent entries whose timeline is kept (history/entry-history.ts). 0 disables the history.
@@ -118,6 +121,7 @@ export const MASTER_FIELDS = {
 
 /**
  * The constraints between variables. Each `fault` returns an error message, or null if its constraint holds.
+ * It is called only if `variable` and the variables in `needs` are valid.
  */
 const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
   ...NODE_RELATIONS,

@@ -11,7 +11,8 @@ import { Violation } from './violation';
 export class TrimBook {
   /**
    * The highest requested `before` of each log. A trim deletes the entries below `before`. `all` covers every
-   * request, and `unrecorded` only those that move the trim point without appending a trim record.
+   * request, and `unrecorded` only those that move the trim point without appending a trim record, as
+   * retention may do.
    */
   private readonly requested = new Map<Identity | null, { all: number; unrecorded: number }>();
 

@@ -2,6 +2,9 @@
  * Models the brokers' exclusive queues: locks, inboxes and reply queues. Each queue lives on the broker of
  * the connection that declared it. If that broker becomes unreachable, the queue stays declared and bound, as
  * it does in RabbitMQ with Khepri. Too many messages to such a queue block the sender's connection.
+ *
+ * Each host runs one broker. `connection.up` carries a message from a node to its broker, and
+ * `connection.down` carries one back. Both run their callback when the message arrives.
  */
 import type { NameAnswer, NameProcedure, NameRequest, QueueState } from '#protocol/exclusive-names';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -99,7 +102,11 @@ export class ExclusiveQueues {
     to.down(() => receiver(envelope), { envelope, via: name.startsWith(REPLIES) ? 'replies' : 'control' });
   }
 
-  /** Runs a declaration that has reached the broker, as soon as the cluster accepts declarations. */
+  /**
+   * Runs a declaration that has reached the broker, as soon as the cluster accepts declarations. After a link
+   * fault, all declarations stall until the other brokers give up on the faulty host (`declaresAt`). An
+   * isolated broker is a minority, and declares nothing until `resume`.
+   */
   whenDeclaring(connection: Connection, run: () => void): void {
     const { hosts, timeline } = this.parts;
     const retry = (): void => this.whenDeclaring(connection, run);
@@ -134,7 +141,8 @@ export class ExclusiveQueues {
 
   /**
    * Finds out the state of a queue, as a publish with a confirm does. During an alarm the publish is blocked,
-   * so the state is `unknown`.
+   * so the state is `unknown`. A queue is `dead` if the link to its broker is broken in either direction.
+   * That answer comes only when the sender's broker gives up and refuses the publish (`refusesAt`).
    */
   probe(from: Connection, queue: string, answered: (state: QueueState) => void): void {
     const { hosts, timeline } = this.parts;
@@ -169,6 +177,10 @@ export class ExclusiveQueues {
     });
   }
 
+  /**
+   * Counts a message to an unreachable queue. The broker refuses all such messages together at `renewedAt`,
+   * and the count then starts again. A sender that reaches `CREDIT` earlier is blocked until that time.
+   */
   private spendCredit(from: Connection): void {
     const { hosts, timeline } = this.parts;
     if (timeline.now >= from.credit.renewedAt) from.credit = { spent: 0, renewedAt: hosts.refusesAt(timeline.now) };

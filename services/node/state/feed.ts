@@ -43,6 +43,10 @@ export interface Audience {
 
 /** The feed for all clients of one `Audience`. */
 export class StateFeed {
+  /**
+   * The latest report of each node. `take` returns the changes since its last call, or null if there are
+   * none.
+   */
   private readonly book = new StateBook();
   private readonly peers = new Map<string, PeerWatch>();
   private readonly streams = new Set<StateStream>();
@@ -99,6 +103,8 @@ export class StateFeed {
     const { directory, report } = this.parts;
     const own = report();
     this.book.recordReport(directory.self, own);
+    // The directory takes the nodes' addresses from reports. A secondary's report gives it only the leader's
+    // address, so the other addresses come from the leader's report.
     directory.learn(own);
     if (this.audience.others) {
       const leading = own.leader === null ? null : this.book.reportOf(own.leader.node);

@@ -42,7 +42,8 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const { http, faultInjection } = settings;
   const router = new Router();
   const { stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
-  // Only the master can serve a linearizable read.
+  // Only the master can serve a linearizable read, so the client gets a redirect, or 503 if no master is
+  // heard.
   const linearize = async (ctx: Context) => masterOrNone(secondary.masterUrl(), ctx);
   const { backups, reader } = secondary;
   const reads = addReadingRoutes(router, { role: 'secondary', reader, stopping, linearize, ...http.limits });

@@ -189,6 +189,9 @@ class Cursor {
     return count;
   }
 
+  /**
+   * Reads an entry's place in its atomic append, such as `[2,3]`. `KEYS.part` includes the opening bracket.
+   */
   part(): Part {
     const number = this.count();
     this.expect(COMMA);

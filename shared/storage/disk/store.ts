@@ -94,16 +94,24 @@ export interface DiskLogStoreParts extends StoreParts {
   readonly mayBootstrap: boolean;
   /** A copy of the outline, which the store's owner keeps up to date. */
   readonly opened: LogOutline;
+  /**
+   * The last record's place in its atomic append at the open, or undefined if the record belongs to none or
+   * was dropped.
+   */
   readonly openedPart: LogRecord['part'];
+  /** The reader of many small file ranges, such as index blocks. It uses a thread of its own. */
   readonly gatherer: Gatherer;
   readonly onDamage: (error: unknown) => void;
   /** The findings of the open: the holes in the log, and the count of control records in controls.json. */
   readonly found: { readonly holes: readonly DamagedRange[]; readonly controlCount: number };
   /** Returns whether the log has another node, which could supply a copy of damaged data. */
   readonly hasPeers: () => boolean;
+  /** The time for which reads wait for the repair of a hole. */
   readonly repairWaitMs: number;
   readonly cacheBytes: number;
+  /** The size of a piece of a snapshot. Only tests set it. */
   readonly pieceBytes: number | undefined;
+  /** The bytes that one step of a segment split copies. Only tests set it. */
   readonly splitBytes: number | undefined;
   readonly space: DiskSpace;
   /** The folder's lock. The store checks it before each write, and releases it at the very end of `close`. */
@@ -221,6 +229,8 @@ export class DiskLogStore implements LogStore {
 
   get damage(): Damage {
     const holes = this.holes.all;
+    // Only another node's snapshot can restore the lost postings, so they count as damage only if there is
+    // another node.
     const lacksIndex = this.parts.indexes.isLossy && this.parts.hasPeers();
     return holes.length === 0 && !lacksIndex ? NO_DAMAGE : { holes, lacksIndex };
   }
@@ -254,6 +264,8 @@ export class DiskLogStore implements LogStore {
   }
 
   get syncCount(): number {
+    // Callers consider the store stuck if this count stops rising. A large unit is indexed in many slices, so
+    // each slice counts as progress too.
     return this.parts.syncs.count + this.appending.backlog.sliceCount;
   }
 
@@ -279,6 +291,8 @@ export class DiskLogStore implements LogStore {
     const isEssential = () => !differsInEntriesOnly(this.hardState, hardState, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {
       await files.save(hardState, this.outline.controlCountAt(hardState.commit));
+      // The new commit index may cover further control records and trims. The *safeguards* save copies of
+      // those records, and the postings of trimmed entries, in case the log is damaged later.
       this.repairing.safeguards.update();
     };
     return this.changes.changeSmallFiles('the hard state could not be made durable', save, { check, isEssential });
@@ -419,6 +433,8 @@ export class DiskLogStore implements LogStore {
     const seq = seqOfGeneratedId(this.outline, id);
     if (seq !== null) return seq;
     const found = this.parts.indexes.findId(id);
+    // The index may still hold an id that a committed trim has expired. `seqOfNamed` returns null for such an
+    // id.
     return found === null ? null : seqOfNamed(this.outline, found.index, this.hardState.commit);
   }
 
@@ -447,6 +463,8 @@ export class DiskLogStore implements LogStore {
 
   hadText(id: string, content: EntryContent): boolean | null {
     if (this.isClosed) throw closedFault();
+    // The hash of the content is the value of the id's posting. A generated id names its own seq, and is not
+    // looked up in the index.
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
     const found = this.parts.indexes.findId(id);
     return found === null ? null : found.value === messageHashOf(content);

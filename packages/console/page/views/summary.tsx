@@ -12,6 +12,7 @@ import { throughput } from '../state/samples';
 export function Summary({ view }: { readonly view: ClusterView }) {
   const { tone, text, reason } = headline(view);
   const perSecond = throughput(useConsole().samples.value).at(-1) ?? null;
+  // `quorum` is null if no master reports, and the number of waiting appends is then unknown too.
   const { quorum, exposure } = view;
   return (
     <section class="summary" aria-label="Summary">

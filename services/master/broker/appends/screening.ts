@@ -76,6 +76,8 @@ class ScreeningConsumer implements Consumer {
    */
   async stop(): Promise<void> {
     this.isStopped = true;
+    // `consume` is the session's connection for consumers. Its `reason` says why it has ended, and is null
+    // while it is open.
     if (isBrokerCrash(this.session?.consume.reason?.message ?? '')) this.state.left = this.options.prefetch;
     await Promise.all([this.consumer.stop(), this.channel?.close(CLOSE_TIMEOUT_MS)]);
   }
@@ -119,6 +121,8 @@ class ScreeningConsumer implements Consumer {
   private async get(session: AmqpSession, channel: AmqpChannel, noAck: boolean): Promise<ConsumeMessage | null> {
     const { queue } = this.options;
     const { crashes } = this.state;
+    // Only consecutive crashes count. The count stays 0 unless this get crashes and leaves its message in the
+    // queue.
     this.state.crashes = 0;
     // If the queue answers this check, a crash during the get can be blamed on the message.
     await channel.checkQueue(queue);

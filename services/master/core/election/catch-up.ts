@@ -64,7 +64,12 @@ export class CatchUp {
     return now - this.heardAt >= Math.min(GIVE_UP_MS.first * 2 ** this.stalls, GIVE_UP_MS.longest) && this.log.isIdle;
   }
 
-  /** Sends a fetch or a probe if one is due, unless records or a trim point are still being saved. */
+  /**
+   * Sends a fetch or a probe if one is due, unless records or a trim point are still being saved.
+   *
+   * A trim point learned from another node takes effect only once it is saved. If this node fetched before
+   * that, it could show trimmed entries to readers until the trim record arrives.
+   */
   ask(now: number, out: MasterEffect[]): void {
     if (now < this.askAt || this.isDone || !this.log.isIdle || !this.log.trimPoint.isSaved) return;
     this.askAt = now + RETRY_MS;
@@ -110,6 +115,7 @@ export class CatchUp {
    */
   diverged(now: number, message: MessageOf<'diverged'>, out: MasterEffect[]): void {
     const truncation = this.log.truncateFor(message, { source: this.source.node }, out);
+    // Null means that there is nothing to truncate, or that a write is under way.
     if (truncation === null) return;
     if (truncation.isRefused) {
       this.isContradicted = true;

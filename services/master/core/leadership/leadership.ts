@@ -175,6 +175,9 @@ export class Leadership {
   /**
    * Appends a client's entries, and makes the client wait until the last entry meets the write concern. The
    * caller must have checked the availability conditions. Throws if there are no entries.
+   *
+   * With `deferFlush`, the driver flushes the log at the end of the event loop turn, so that the appends of
+   * that turn share a sync.
    */
   append(event: Append, out: MasterEffect[], assigned: AssignedVersions = {}, encoded?: Encoded): void {
     const { versions = [], written } = assigned;
@@ -184,6 +187,8 @@ export class Leadership {
     if (last === undefined) throw new Error(`request ${request} appends nothing`);
     const { index, seq } = last;
     const first = seq - records.length + 1;
+    // This key tells clients apart, so that the next batch can wait briefly for those that were just
+    // answered. The `false` below means that the entries are new, and were not stored by an earlier attempt.
     const client = event.order?.producer ?? event.requestId;
     this.clients.add({ request, first, seq, id: last.id ?? '', writeConcern, versions: written, client }, index, false);
     if (!deferFlush) this.parts.log.flush(out);
@@ -209,6 +214,7 @@ export class Leadership {
     else this.parts.window.clear();
     this.awaited.recordStored(this.parts.log.durableIndex);
     this.advance(out);
+    // A client whose timeout has expired is answered only once its record is durable on this node.
     this.clients.answerExpired(out);
   }
 
@@ -243,6 +249,7 @@ export class Leadership {
     this.replicatedIndex = this.majorityOf('receivedBy');
     // Unlike `replicatedIndex`, this index leaves out an atomic append that a voter holds only in part.
     const heldByMajority = this.majorityOf('indexOf');
+    // `visible` tells the driver that the part of the log that readers see has changed.
     if (this.mayCount(heldByMajority) && log.recordCommit(heldByMajority)) out.push({ do: 'visible' });
     // The leadership opens once its epoch record is committed or, with QUORUM_APPEND=false, merely durable.
     const reachedIndex = this.start.withoutQuorum ? log.durableIndex : log.commitIndex;
@@ -319,8 +326,9 @@ export class Leadership {
   }
 
   /**
-   * Returns the highest index that a majority of the newest configuration's voters holds, or 0 if the log has
-   * no configuration. `position` names the method of `Positions` that gives each voter's index.
+   * Returns the highest index that a majority of the newest configuration's voters holds, but at most this
+   * node's durable index. Returns 0 if the log has no configuration. `position` names the method of
+   * `Positions` that gives each voter's index.
    */
   private majorityOf(position: 'indexOf' | 'receivedBy'): number {
     const { log, positions } = this.parts;

@@ -12,7 +12,10 @@ import type { Leadership } from '../leadership/leadership';
 import type { MasterState } from '../state';
 import type { UpgradeRequest } from './phase';
 
-/** Returns the members and other recently heard nodes that cannot follow a log of format 3. */
+/**
+ * Returns the members and other recently heard nodes that cannot follow a log of format 3. A member that has
+ * not reported its support yet (`knowsStreams` is null) is not among them.
+ */
 export function olderNodesOf({ membership, listening }: MasterState, now: number): readonly string[] {
   const members = membership.members.filter((node) => membership.table.knowsStreams(node) === false);
   return [...new Set([...members, ...listening.heard.older(now)])].filter((node) => !membership.removed.includes(node));
@@ -38,10 +41,12 @@ export function upgradeLog(
   if (log.outline.formatAt(log.commitIndex) === 3) return answer({ outcome: 'done' });
   const lacksFormatRecord = log.outline.formatIndex === null;
   const all = new Set([...membership.members, ...membership.wanted]);
+  // A node that has not reported its support yet blocks an upgrade, although it would not affect a bootstrap.
   const unconfirmed = [...all].filter((node) => !membership.table.knowsStreams(node));
   if (lacksFormatRecord && unconfirmed.length > 0) return answer({ outcome: 'not-known', nodes: unconfirmed });
-  // Even an uncommitted format record rules out a downgrade, so it is not written while appends are refused.
-  // A refusal as `overloaded` does not prevent the upgrade.
+  // `refusal` is the answer that an append would get now, or null if appends are accepted. Even an
+  // uncommitted format record rules out a downgrade, so it is not written while appends are refused. A
+  // refusal as `overloaded` does not prevent the upgrade.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);
   if (lacksFormatRecord) out.push(trace('warn', 'log.upgrading', { format: 3 }));
   return leadership.upgrade(request, out);

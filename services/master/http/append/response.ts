@@ -2,9 +2,14 @@
  * Collects the outcomes of the units of an append request, and sends them to the client. A unit is a single
  * entry or an atomic bulk append. Its outcome becomes a receipt if it succeeded, and a problem otherwise.
  *
- * If the whole body is one unit, its receipt or problem is the response. If each line is a unit, the response
- * is NDJSON, with one line and one `status` for each unit. Units can end in any order, so a line is sent once
- * all earlier units have ended. Units that end together are sent together.
+ * `Units` numbers the units from 0. Its map `lines` has the line numbers of each bulk append, and nothing for
+ * a single entry. Its map `problems` has the units that were refused before they reached the core, and so get
+ * no outcome.
+ *
+ * If the whole body is one unit, its receipt or problem is the response. If each line is a unit (the framings
+ * `separate` and `lines`), the response is NDJSON, with one line and one `status` for each unit. Units can
+ * end in any order, so a line is sent once all earlier units have ended. Units that end together are sent
+ * together.
  *
  * While a client reads slowly, only the outcomes wait in memory, and not the messages. An entry is read from
  * the store when its line is built, and a line is built only when the connection has taken the earlier ones.
@@ -28,6 +33,9 @@ const NDJSON = 'application/x-ndjson';
 /** `takeJoined` stops at this many units, so that little text waits in memory for a slow client. */
 const JOINED_LINES_MAX = 128;
 
+/**
+ * A problem, which is recognized by its `kind`, or a receipt that may still have to be read from the store.
+ */
 type UnitResponse = Problem | Promise<TextResponse<Buffer>>;
 
 /** The common outcome of `count` consecutive units. */
@@ -88,7 +96,9 @@ export class AppendResponse implements UnitListener {
     const { units, master, isNdjson } = this;
     const lines = units.lines.get(unit);
     if (!isSuccess(outcome)) return problemOfOutcome(outcome, committedAt(master), lines);
-    // A client that sends `Rlog-Holds` gets the timestamp and resume token in the receipt of a bulk append.
+    // `Rlog-Holds` lists resume tokens that the log must hold for the append to be stored. A client that
+    // sends this header gets the timestamp and resume token of the last entry in the receipt of a bulk
+    // append.
     const isStamped = units.requestHead.holds !== undefined;
     const writer = units.requestHead.writer?.grant.name;
     return receiptOf(outcome, { count: lines?.length, isStamped, writer, isLine: isNdjson }, master.reader);
@@ -111,6 +121,7 @@ export class AppendResponse implements UnitListener {
     const { outcome, response = this.responseOf(0, outcome) } = this.ended.get(0) as Ended;
     if ('kind' in response) return sendProblem(ctx, response);
     respondWithText(ctx, await response);
+    // `answered` is a diagnostics channel, through which the benchmarks time the steps of an append.
     if (answered.hasSubscribers && outcome.outcome === 'acknowledged')
       answered.publish({ response: ctx.res, seq: outcome.seq } satisfies Answered);
   }
