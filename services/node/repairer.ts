@@ -55,7 +55,7 @@ export class Repairer {
   /**
    * For each other node, the first of its damaged records that this node's log does not reach yet. This node
    * learns of such a record when the other node's repair asks for a copy. `at` is the time of the latest such
-   * fetch.
+   * fetch. A master needs these records to plan a force, because it cannot fetch a log past its hole.
    */
   private readonly sought = new Map<string, Unrepaired & { readonly at: number }>();
   /**
@@ -162,6 +162,7 @@ export class Repairer {
     const { holes, lacksIndex } = store.damage;
     if (lacksIndex || holes.some(({ last, isIndexed }) => last <= lastIndex && !isIndexed))
       void this.work(async () => {
+        // The store takes over the snapshot's indexes only at its next open, so a restart is needed.
         if (await store.installIndexes()) restart(new Error('the indexes are replaced by those of another node'));
       });
     return true;
@@ -199,6 +200,8 @@ export class Repairer {
       case 'setAside':
         return void this.work(async () => {
           const damage = 'the log was forced, and no reachable node had an intact copy of a damaged record';
+          // `renew` only records a request. The next open sets aside the records after `keptIndex`, and gives
+          // the store a new id, so that no majority counts on its earlier acks.
           await store.renew({ keptIndex: effect.keptIndex, damage });
           restart(new Error(damage));
         });
@@ -213,7 +216,8 @@ export class Repairer {
     this.working += 1;
     const done = operation().catch((error: unknown) => {
       if (!isTransient(error)) throw error;
-      // A copy may have arrived that could not be written yet, so a force must not abandon the hole now.
+      // A copy may have arrived that could not be written yet, so a force must not abandon the hole now. The
+      // error `repairing` is an exception: it says that the store itself still waits for an intact copy.
       if (!isRepairing(error)) this.repair.expectCopy(this.parts.now());
     });
     this.parts.run(done.finally(() => (this.working -= 1)));

@@ -1,4 +1,7 @@
-/** Adapts the size of gathered requests to what the nodes, a proxy and the link can carry. */
+/**
+ * Adapts the size of *gathered* requests, which carry several concurrent appends, to what the nodes, a proxy
+ * and the link can carry.
+ */
 
 /**
  * The largest size of a gathered request, in UTF-16 code units. Each unit takes at most 3 bytes in UTF-8, and

@@ -224,9 +224,13 @@ export class Consumer {
     const { name, input, handler, checkpoint } = this;
     const acquired = await checkpoint.acquire(signals.closed);
     const handling = new Handling(this.log, checkpoint, { ...this.options, name, handler }, signals, this.warnings);
+    // The anchor names the entry that `acquire` has just appended. The tail of the input requires a log that
+    // holds this entry, and so notices if the log was replaced, restored or forced.
     this.job.token = acquired.anchor;
     return {
       source: { name, input, after: String(checkpoint.position), anchor: acquired.anchor, isOldest: acquired.isOldest },
+      // `save` fails if a later position is already stored, so the run may safely call it after a failed
+      // batch.
       isSaveConditional: true,
       handle: (batch) => {
         this.firstBatch ??= { at: performance.now(), position: checkpoint.position };

@@ -1,4 +1,11 @@
-/** Reads a consumer's stored position and input from the log, and decides where a new instance starts. */
+/**
+ * Reads a consumer's stored position and input from the log, and decides where a new instance starts.
+ *
+ * A consumer stores its position by appending a *position entry* to the stream of its name. That entry's
+ * message is the consumer's input as JSON, because the position says nothing about entries outside that
+ * input. An instance that continued there with a wider input would silently skip the added entries up to the
+ * position. `covers(a, b)` means that every entry of the input `b` also belongs to the input `a`.
+ */
 import type { Entry, StreamInfo } from '../answers';
 import { ConsumerError, isRefusal, RefusedError } from '../errors';
 import type { Position } from '../position';
@@ -69,6 +76,8 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { message = '{}' } = entry ?? {};
   const stored = inputOfMessage(message);
   const isOldest = hasOldestStart(message);
+  // A `from` beyond the position skips the earlier entries on purpose, and a rewind to the oldest entry skips
+  // none. In both cases, the instance may have any input.
   const resumesAtStoredPosition = position >= from && !isOldest;
   const wouldSkipAddedInput = resumesAtStoredPosition && !covers(stored, input);
   const narrower = wouldSkipAddedInput ? message : undefined;

@@ -44,9 +44,12 @@ export interface Source extends TailStart {
  * Yields the steps of the input until the signal aborts.
  *
  * A tail with a stream or a filter omits the last entry of a unit if that entry does not match. With a
- * filter, a later entry or a progress event shows that the unit is complete. The tail of a plain stream has
- * no progress events, so this function asks for the stream's last committed seq. The unit has no further
- * entry of the stream after that seq, because a commit never divides a unit.
+ * filter, a later entry or a progress event shows that the unit is complete. A *progress event* names the seq
+ * up to which the node has scanned the log.
+ *
+ * The tail of a *plain stream* (one stream without a filter) has no progress events, so this function asks
+ * for the stream's last committed seq. The unit has no further entry of the stream after that seq, because a
+ * commit never divides a unit.
  * @throws ConsumerError, or the error of the tail
  */
 export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Step, void> {
@@ -63,6 +66,7 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
   };
   for await (const event of eventsOf(log, source, signal)) {
     if (event.type === 'progress') {
+      // The node has scanned only a part of the open unit, so more of its entries may follow.
       if (open.length > 0 && event.seq < unitEnd) continue;
       if (open.length > 0) yield close();
       yield { entries: [], seq: event.seq, token: event.token, lastInput: event.input };
@@ -112,6 +116,8 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
         continue;
       }
       if (event.reason !== 'trimmed') throw otherHistory(name);
+      // `lastInput` is the seq of the last trimmed entry that was not bookkeeping. If the node does not
+      // report it, every trimmed entry counts as input.
       const lastTrimmedInput = event.lastInput ?? event.from - 1;
       const hasPosition = name !== '' || seq > 0;
       if (!maySkipTrimmed && lastTrimmedInput > seq) throw trimmed(name, hasPosition);

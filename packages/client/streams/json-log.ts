@@ -65,6 +65,10 @@ export interface TextLog {
 
 /** The parts that all views of a client share. */
 export interface ViewParts {
+  /**
+   * Sends the appends in the order of their calls, even if an async schema delays one of them. It passes on
+   * each call's options with that delay deducted from `timeoutMs`.
+   */
   readonly order: CallOrder;
   update<State>(options: UpdateOptions<State, readonly string[]>, codec: Codec): Promise<UpdateResult<State>>;
 }
@@ -124,6 +128,8 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   ): AsyncGenerator<Selected<Read, Type>, void>;
   read(options?: ReadOptions): AsyncGenerator<Read, void> {
     const entries = this.client.read(options);
+    // A generator queues `return()` behind a pending `next()`. So `onAbandon` ends the inner read directly,
+    // which interrupts its request.
     return onAbandon(this.valuesOf(entries), () => entries.return());
   }
 
@@ -166,6 +172,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     checkFunctions({ handler });
     const given = options as ConsumeOptions;
     const park = options?.retry?.park;
+    // The client gets only the wrapper around `park`, so the caller's own `park` has to be validated here.
     if (park !== undefined) checkRetry(given.retry as RetryOptions);
     const withWrappedPark = park && {
       ...given,
@@ -194,7 +201,8 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
    * Wraps a callback that works with values, so that the client can call it with messages. A line that the
    * callback returns may have a `message` instead of a `value`.
    * @param name the callback's name in error messages
-   * @param takesUnknown whether the callback also gets entries of a type that a strict view rejects
+   * @param takesUnknown whether the callback also gets entries of a type that the view does not know.
+   * Otherwise a view with the option `strict` throws at such an entry.
    */
   private onValues<Context>(
     callback: (entries: readonly never[], context: Context) => HandlerOutput<Line | NewEntry>,
@@ -209,6 +217,8 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   }
 
   private async *valuesOf(entries: AsyncIterable<Entry>): AsyncGenerator<Read, void> {
+    // `shows` is false only in a view with the option `strict`, for the position and fence entries of
+    // consumers.
     for await (const entry of entries) if (this.codec.shows(entry)) yield this.codec.decode(entry) as unknown as Read;
   }
 

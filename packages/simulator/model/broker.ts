@@ -268,6 +268,7 @@ export class BrokerModel {
     for (const [node, { host }] of bound) {
       if (isRefused && random.chance(0.5)) continue;
       const earliestAt = Math.max(timeline.now + this.randomDelay(faults.skewMs), this.hosts.servesAt(host));
+      // A batch must not overtake the connection's previous batch, which reaches this queue at `queueAt`.
       const arrivalAt = Math.max(connection.queueAt.get(node) ?? 0, earliestAt);
       connection.queueAt.set(node, arrivalAt);
       lastArrivalAt = Math.max(lastArrivalAt, arrivalAt);

@@ -44,8 +44,9 @@ export class BrokerLink {
   }
 
   /**
-   * Whether the control connection is up. It is false from a release of the lock until this node takes the
-   * lock again.
+   * Whether the control connection is available for campaigning or leading without the lock. A node releases
+   * the lock so that another node can lead. So the value is false from a release until this node takes the
+   * lock again, even if the connection stays up.
    */
   get hasControl(): boolean {
     return this.isControlUp && !this.released;
@@ -103,6 +104,8 @@ export class BrokerLink {
 
   becomeDown(): void {
     this.isUp = false;
+    // A control connection reports the broker's alarm too, so the flag stays valid while that connection is
+    // up.
     if (!this.isControlUp) this.isBlocked = false;
   }
 

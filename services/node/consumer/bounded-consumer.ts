@@ -1,6 +1,7 @@
 /**
  * Consumes a durable queue on one channel, with a prefetch count that follows a `PrefetchWindow`
- * (prefetch.ts).
+ * (prefetch.ts). RabbitMQ limits only the number of unsettled deliveries, so the window bounds their bytes by
+ * changing the count or by asking for a pause.
  *
  * A consumer's prefetch count (`basic.qos`) is fixed when the consumer begins. To change the count or to
  * pause, this class cancels the AMQP consumer and later begins a new one. The deliveries of a cancelled

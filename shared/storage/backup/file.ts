@@ -107,6 +107,7 @@ export function scanBackup(
   const { path, header, framesFrom, framesTo, records, entries, end } = backup;
   return withFile(fileSystem, path, async (file) => {
     await checkBase(file, backup);
+    // `running` is the log's running checksum, which each record continues from the record before it.
     const from = { offset: framesFrom, index: header.after.index, running: header.after.checksum };
     let entriesSeen = 0;
     const take = (frame: Frame) => {

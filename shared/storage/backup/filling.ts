@@ -1,7 +1,8 @@
 /**
- * Writes the records of backups into the store of a restore. With `sameLog` the records stay unchanged.
- * Otherwise they become a new log, in which each record is one epoch later and the former configurations are
- * left out. restore.ts explains both modes.
+ * Writes the records of backups into the store of a restore (restore.ts). With `sameLog` the records stay
+ * unchanged. Otherwise they become a *new log*, in which this node is the only voter, so the former
+ * configurations are left out. The new log begins with an epoch 1 of its own, whose reign is the new log id.
+ * Each record of the former log therefore moves one epoch later.
  */
 import { lastInputIn } from '#protocol/bookkeeping';
 import type { HardState } from '#protocol/hard-state';
@@ -56,7 +57,10 @@ export class Filling implements RecordSink {
   private isTrimDue = false;
   private lastRecord: LogRecord | undefined;
   private writing: Promise<void> = Promise.resolve();
-  /** The former log has reached format 3. Only an erasure uses this flag and keeps it up to date. */
+  /**
+   * The former log has reached format 3. Only an erasure uses this flag and keeps it up to date. An erasure
+   * does not copy the former log's `format` record, because `bootstrap` has already upgraded the new log.
+   */
   private isUpgraded: boolean;
 
   constructor(

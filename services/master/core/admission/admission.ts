@@ -167,6 +167,8 @@ export class Admission {
     // After a truncation, these indexes may belong to other records, so the records are loaded again.
     if (undecided.truncations !== this.master.truncations) undecided.read.clear();
     else for (const record of records) undecided.read.set(record.index, record);
+    // The work on a large append starts over if the log has changed under it. For example, another append may
+    // have taken its ids or its seqs during the pause.
     if (undecided.draft?.isCurrent === false) undecided.draft = new Draft(this.master);
     this.decide(undecided, step);
   }
@@ -229,7 +231,8 @@ export class Admission {
 
   /**
    * Records the append in the table of producers (producers.ts), and returns whether it keeps its producer's
-   * order.
+   * order. A *producer* is a client that sends appends without waiting for the earlier answers. In `order`,
+   * it numbers each request and names the request's predecessor, which must have been accepted first.
    *
    * An append that was paused as a possible repeat (`wasKnown`) counts as out of order. Later entries of its
    * producer may have been appended during the pause.
@@ -305,6 +308,7 @@ export class Admission {
     const { findings, records } = draft;
     if (findings.count < entries.length) {
       const verdict = judge(entries, this.knownIds, read, findings);
+      // The loaded records belong to one slice. They are kept only while that slice waits for more records.
       if (verdict.is !== 'unread') read.clear();
       const isNewSoFar = verdict.is === 'new' || (verdict.is === 'unfinished' && findings.areNew);
       return isNewSoFar ? 'paused' : verdict;
@@ -350,7 +354,11 @@ export class Admission {
     );
   }
 
-  /** Returns the answer to an append whose ids conflict, are reserved, or are only partly known. */
+  /**
+   * Returns the answer to an append whose ids conflict, are reserved, or are only partly known. An id is
+   * *reserved* if it has the form of the ids that this leadership generates, so that a later entry may get
+   * it.
+   */
   private answerToClash({ entries }: Append, clash: Clash, now: number): AppendAnswer {
     const { master } = this;
     // If the append may be a retry of entries that were erased since, `erased` holds their seqs.
@@ -366,6 +374,8 @@ export class Admission {
     }
     const { lines } = clash;
     if (clash.is === 'id-reserved') return { outcome: clash.is, lines };
+    // The ids of the entries before the seq `idsFrom` have expired. The answer names that seq if some lines
+    // may look new only for this reason.
     const idsFrom = master.outline.idsFromAt(master.outline.lastIndex);
     if (isCommitted)
       return { outcome: 'ids-known', lines, ...(mayHaveExpired(entries, lines, idsFrom) && { idsFrom }) };

@@ -48,9 +48,10 @@ const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
  * A run with more postings keeps no filter in memory, which limits the memory of all filters. There are few
  * such runs, and every lookup in one reads a block.
  *
- * A merge sizes the filter for its inputs, and may then leave out most of their postings. The resulting run
- * keeps its oversized filter. Without the filter, every lookup would read one of its few blocks, and damage
- * to that block would fail the lookups of unrelated keys.
+ * The limit counts postings, and not the bytes of the filter. A merge sizes the filter for its inputs, and
+ * may then leave out most of their postings. The resulting small run must keep its oversized filter.
+ * Otherwise every lookup would read one of its few blocks, and damage to that block would fail the lookups of
+ * unrelated keys.
  */
 const FILTER_POSTINGS_MAX = 12_000_000;
 
