@@ -89,7 +89,7 @@ export async function serveConsole(folder: string, port: number): Promise<{ serv
   const router = new Router();
   files.addAssets(router);
   router.get('/', async (ctx) => {
-    // Tells the page not to link to a live cluster.
+    // Tells the page not to link to a live cluster. A page can read this header of its own document.
     ctx.set('Server-Timing', 'lab-only');
     await files.sendPage(ctx);
   });

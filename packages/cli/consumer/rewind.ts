@@ -4,6 +4,9 @@
  * A rewind appends a position entry to the consumer's stream, as a new instance would. The append expects the
  * version at which the rewind was checked, so it conflicts if a running instance commits in between. The
  * rewind then appends an unconditional fence entry, which stops that instance, and tries again.
+ *
+ * The `message` of a position entry describes the consumer's input. If the last position entry was trimmed,
+ * `keptInput` looks the input up in the node's list of consumers.
  */
 import type { RlogClient } from '#client/client';
 import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#client/consume/input';

@@ -61,6 +61,7 @@ export const RUN: Names<RunOptions> = {
 /** @throws TypeError */
 export function checkRunOptions(options: RunOptions): void {
   const { startAt = 'oldest', allowWiderInput = false, batchSize, stopTimeoutMs, onWarning } = options;
+  // `handlerTimeoutMs` is capped for the check, so that `Infinity`, which means no limit, passes.
   checkCounts({ batchSize, stopTimeoutMs, handlerTimeoutMs: Math.min(options.handlerTimeoutMs ?? 1, TIMER_MS_MAX) });
   if (onWarning !== undefined) checkFunctions({ onWarning });
   if (startAt !== 'oldest' && startAt !== 'now' && !isValidDate(startAt))

@@ -27,8 +27,11 @@ export class MasterState {
   readonly hardState: HardStateTracker;
   readonly broker = new BrokerLink();
   readonly lockYield = new LockYieldTimer();
+  /** Whether the broker has the log's exchange, which shows later masters that a log exists. */
   readonly declaration = new LogDeclaration();
+  /** The other nodes' reports about their logs, and the time for which this master has listened to them. */
   readonly listening: Listening;
+  /** An operator's order to force the log, which is kept until it has taken effect. */
   readonly force = new ForceOrder();
   readonly membership: Membership;
   /**
@@ -37,24 +40,35 @@ export class MasterState {
   readonly inboxes: Inboxes;
   /** Gives restarted in-memory members their votes back. */
   readonly readmission: Readmission;
+  /** Finds the entries that are too large for the broker's messages. */
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
+  /** The ids of the entries that are not durable yet, by which a client's retry is recognised. */
   readonly pendingIds = new PendingIds();
   /**
    * Whether this node may campaign without the lock. The settings give the first value. Winning a pre-vote
    * sets the flag, and winning an election clears it.
    */
   isNominated: boolean;
-  /** The highest epoch that has made this node step down. */
+  /** The highest epoch that has made this node step down. The next campaign uses a higher epoch. */
   highestEpochSeen = 0;
   /** No campaign starts before this time, because another master may be leading without the lock. */
   campaignAfter = 0;
-  /** The number of consecutive campaigns whose catch-up timed out without any progress. */
+  /**
+   * The number of consecutive campaigns whose *catch-up*, the fetch of a more up-to-date log from another
+   * node, timed out without any progress. Each doubles the timeout of the next catch-up, up to a limit.
+   */
   stalledCatchUps = 0;
-  /** The store was rolled back, and is getting a new id. */
+  /**
+   * Whether this node has asked for a new store id because its store has lost records. A sole voter concludes
+   * that when another node reports a more up-to-date log (phases/candidate.ts).
+   */
   isRenewing = false;
   isStopping = false;
-  /** Large requests are under way. */
+  /**
+   * Whether large HTTP requests are under way, which can block the event loop. A leader with pre-votes then
+   * warns the members that it may be silent for longer than usual.
+   */
   isBusy = false;
   /** Whether the store has enough free space to accept entries. */
   hasSpace = true;

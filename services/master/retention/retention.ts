@@ -53,6 +53,10 @@ export interface RetentionBounds {
 interface RetentionParts extends ExpiryParts {
   readonly bounds: RetentionBounds;
   readonly store: Pick<LogStore, 'dropPoints' | 'indexKeeping'>;
+  /**
+   * The master's state. `canTrim` is true only while this node leads and accepts trims. `first` is the first
+   * retained seq, and `fullNodes` are the nodes whose disks are full.
+   */
   readonly view: ExpiryParts['view'] & Pick<MasterView, 'fullNodes'>;
   readonly trace: Trace;
   readonly trim: (before: number, options?: TrimOptions) => Promise<Trim>;
@@ -161,6 +165,9 @@ export class Retention {
   private recordIfDue(before: number): void {
     const { view, trim, bounds } = this.parts;
     const { outline, commit, fullNodes } = view;
+    // `firstSeqAt` and `idsFromAt` return what the trim records so far have set: the first retained seq, and
+    // the first seq whose id is remembered. `expiredIds` is thus the number of ids that a new record would
+    // forget.
     const unrecordedEntries = before - outline.firstSeqAt(outline.lastIndex);
     const now = performance.now();
     const ids = bounds.ids ?? Number.POSITIVE_INFINITY;
@@ -205,6 +212,8 @@ export class Retention {
   private async findFirstByAge(): Promise<number> {
     const { view, trace } = this.parts;
     if (this.expiry === null) return view.first;
+    // `judge` gets the last seq of each file in order to warn of an entry whose late timestamp keeps later,
+    // expired files from being trimmed.
     const {
       keptSeq: firstByAge,
       warnings,

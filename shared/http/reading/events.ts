@@ -79,6 +79,7 @@ export function matchingEvents(
   for (const line of entries) {
     const { fields, start, end } = line;
     scanned.seq = fields.seq;
+    // A consumer stores no new position for bookkeeping alone, so `input` counts only the other entries.
     if (!isBookkeeping(fields)) scanned.input = fields.seq;
     if (isMatch(line)) records.push({ seq: fields.seq, bytes: bytes.subarray(start, end) });
     if (records.length === limit) break;
@@ -145,7 +146,9 @@ export function resetEvent({ reason, from }: Reset, reader: LogReader): string {
   const position = reader.position();
   const kept = from - 1 > position.head ? null : tokenAt(from - 1, position, reader.outline);
   const id = kept === null ? `${from - 1}` : tokenText(kept);
+  // `logHead` is the head of the master's log, which may be ahead of this node's.
   const head = Math.max(position.head, position.logHead ?? 0);
+  // The trimmed entries after `lastInput` were bookkeeping. A consumer that has got that far misses nothing.
   const lastInput = reason === 'trimmed' ? trimmedRange(position).lastInput : undefined;
   return `event: reset\nid: ${id}\ndata: ${JSON.stringify({ reason, from, head, lastInput })}\n\n`;
 }

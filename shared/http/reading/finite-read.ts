@@ -67,10 +67,12 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   const read = reads.of(ctx);
   // With a filter, `limit` counts the matches, so it must not shorten the range that is scanned.
   const rangeQuery = filter === null ? query : { ...query, limit: null };
+  // A search by id reads an entry. `queuedLookups` makes that read wait in the node's read queue.
   const page = view.streamPage ?? (await pageOf(rangeQuery, window, queuedLookups(reader, read)));
   const needsPermit = page.count > 0 && isRestricted(ctx) && isLookup(query);
   if (needsPermit && !(await permitLookup(ctx, page.from, isIntact, queuedLookups(reader, read)))) return false;
   const scan = { stream, order, from: page.from, to: page.to, limit: page.count };
+  // The read takes one of the node's slots for readers. An overloaded node throws a 503 here.
   read.admit();
   const selected =
     filter === null ? { page, scan } : await selectMatches(ctx, { page, scan }, { ...view, filter }, reading);
@@ -106,7 +108,10 @@ async function permitLookup(ctx: Context, seq: number, isIntact: Pin, lookups: E
 
 /** The resolved query of a finite read, and the state of the log at the moment at which the read begins. */
 interface View {
-  /** The query, in which `fromVersion` and `fromTime` have been resolved to a `from`. */
+  /**
+   * The query, in which `fromVersion` and `fromTime` have been resolved to a `from`. If the query omits
+   * bookkeeping, `from` has also been moved past trimmed entries that were all bookkeeping.
+   */
   readonly query: ReadingQuery;
   readonly filter: EntryFilter | null;
   readonly position: ReaderPosition;
@@ -117,6 +122,7 @@ interface View {
   readonly streamHead: { readonly version: number; readonly seq: number } | null;
   /** Returns false once entries of the window have been truncated or replaced. A trim does not count. */
   readonly isIntact: Pin;
+  /** The number of this attempt. It grows each time that the read starts again. */
   readonly attempt: number;
 }
 
@@ -160,6 +166,7 @@ async function selectMatches(
   // A shutdown ends the counting of the matches, but not the search that continues while the body is sent.
   const counting = { ...search, mayContinue: () => search.mayContinue() && !stopping.aborted };
   const limit = query.limit ?? Number.POSITIVE_INFINITY;
+  // With `partial=true`, the scan stops after a bounded time or size, even if the page is not full.
   const found = await findMatches(candidates.scan, counting, { limit, isPartial: query.partial });
   if (found === null && stopping.aborted) throw new ProblemError(STOPPING);
   if (found === null) return null;

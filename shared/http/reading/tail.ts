@@ -58,12 +58,19 @@ export interface EntryTailsOptions {
   readonly slices?: Slices;
   /** The read queue and the memory budget that the tails share. */
   readonly reads: Reads;
+  /** The interval of keep-alive comments. The default is `KEEP_ALIVE_MS`. */
   readonly keepAliveMs?: number;
+  /** A client that takes nothing for this long is cut off. */
   readonly stalledMs?: number;
+  /**
+   * The delay before a client that has resumed with a plain seq is reset. The client may have read that entry
+   * at the master, before this node has heard of it.
+   */
   readonly seqGraceMs?: number;
   readonly readersMax?: number;
 }
 
+/** A chunk with its *charge*: its share of the memory budget, which is held until the clients take it. */
 interface ChargedChunk {
   readonly chunk: EventChunk;
   readonly charge: Charge;
@@ -77,6 +84,7 @@ export class EntryTails {
   private readonly chunks = new Map<string, Promise<ChargedChunk>>();
   private readonly recentSlices = new Map<string, Promise<Slice>>();
   private readonly slices: Slices;
+  /** Wakes the tails of a stream when that stream is written. Tails of committed entries use `commit`. */
   private readonly watches: Readonly<Record<'head' | 'commit', StreamWatch>>;
   private keepAlive: NodeJS.Timeout | null = null;
   private staleCheck: NodeJS.Timeout | null = null;
@@ -110,6 +118,8 @@ export class EntryTails {
     const { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge, resetText, progressText } =
       this;
     const { stream = null, committed } = query;
+    // A tail of the whole log begins no earlier than the first retained entry. A stream tail or a filtered
+    // tail keeps its start, and `Tail` checks whether a trim has removed entries that it wants.
     const from = stream === null && !query.filter ? Math.max(query.from, firstOf()) : query.from;
     const log = { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge };
     const read = this.options.reads.open(response);
@@ -163,6 +173,8 @@ export class EntryTails {
     // must not get into the cache that the tails share.
     const work = async (): Promise<ChargedChunk> =>
       truncations === this.truncations ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
+    // `step` waits for a turn in the node's read queue. `hold` charges the chunk to the memory budget. If the
+    // chunk does not fit, `hold` waits for room and runs the step again.
     const { chunk } = await read.hold(
       () => read.step(work, ({ readBytes }) => readBytes),
       ({ charge }) => charge,
@@ -176,7 +188,8 @@ export class EntryTails {
    */
   private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ChargedChunk> {
     const { filter = null, fromVersion = null } = query;
-    // A tail with a start time must check the time of each entry whose seq is less than `early.below`.
+    // A start time (`fromTime`) is searched only among the committed entries. The entries that were
+    // uncommitted then, below the seq `early.below`, may still be too early, so their times are checked here.
     const early = query.early && scan.from < query.early.below ? query.early : null;
     if (filter === null && fromVersion === null && early === null)
       return this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) }, read.chunkBytes);
@@ -223,6 +236,10 @@ export class EntryTails {
     this.watches.commit.moved();
   }
 
+  /**
+   * Detects a truncation by a lower head. New entries cannot hide the truncation, because the reader calls
+   * `moved` before any of them becomes visible.
+   */
   private noticeTruncation(): void {
     const { head } = this.options.reader.position();
     const before = this.head;
@@ -249,6 +266,10 @@ export class EntryTails {
     this.recentSlices.clear();
   }
 
+  /**
+   * Tells the clients if new entries do not reach this node, so that they can try another node. A node that
+   * is catching up does receive entries, and reports nothing.
+   */
   private reportStaleness(): void {
     const stale = this.options.reader.staleness();
     if (stale !== 'lagging' && !isDetached(stale)) return;

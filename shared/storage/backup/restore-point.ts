@@ -52,7 +52,10 @@ export class RestorePoint {
     private readonly backups: readonly BackupFile[],
   ) {}
 
-  /** Whether the point is known to lie after the records that the snapshot replaces. */
+  /**
+   * Whether the point is known to lie after the records that the snapshot replaces. The first backup of a
+   * trimmed log begins with a snapshot, in place of the records up to `header.after`.
+   */
   get followsSnapshot(): boolean {
     const { until } = this;
     const [first] = this.backups;
@@ -108,6 +111,7 @@ export class RestorePoint {
       if (backup === this.backups[0])
         this.snapshotIdsFrom = Math.min(control.idsFrom ?? 1, backup.header.after.seq + 1);
     }
+    // A control record has the seq of the last entry before it, so an equal seq is already past the point.
     this.hasPassedPoint ||= until !== null && 'seq' in until && seq >= until.seq;
     if (this.hasPassedPoint) return;
     this.held.push(record);

@@ -50,11 +50,14 @@ export interface ForceFacts {
   readonly hasListened: boolean;
   /** The broker blocks publishers, so no node can be heard. */
   readonly isBlocked: boolean;
-  /** The log that this node belongs to, or null if the node is blank. */
+  /**
+   * The log that this node belongs to, or null if it knows of none. The node may not hold that log's records
+   * yet, because it can learn the identity from LOG_ID or from other nodes.
+   */
   readonly identity: Identity | null;
   /** The log that a force would continue, or null if neither this node nor a node that was heard has one. */
   readonly continued: Identity | null;
-  /** The end of this node's log. */
+  /** The end of this node's log. `own.log` is the identity of its records, or null if it has none. */
   readonly own: LogEnd;
   /** The seq of the first entry that this node retains. It is above `ownSeq` if the node retains none. */
   readonly ownFirst: number;
@@ -108,6 +111,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
     );
   if (facts.contradictedBy !== null)
     return refuse('ambiguous', `This master waits for ${contradiction(facts.contradictedBy)}.`);
+  // A leader continues its own log. It has no log to choose or to fetch, so the checks below do not apply.
   if (isLeader && hasListened) return ready(facts);
   if (isAmbiguous)
     return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). ${CHOOSE_A_LOG}`);
@@ -128,6 +132,9 @@ export function planForce(facts: ForceFacts): ForcePlan {
 /** Returns the plan for bootstrapping a new log on an operator's order. */
 export function planNew(facts: ForceFacts): ForcePlan {
   const { self, isStuck, isLockedOut, hasListened, hasConfiguration, identity, own, heard, foreign } = facts;
+  // A node that reports this master's own identity is no holder. That matters only if this master has records
+  // of that identity but no configuration, as after a torn first write. Otherwise the first check below
+  // refuses the force anyway.
   const holders = heard.filter(({ log }) => log !== null && log !== identity);
   const belongsToUnfetchedLog = identity !== null && identity !== own.log;
   if (hasConfiguration || belongsToUnfetchedLog)

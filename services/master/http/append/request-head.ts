@@ -26,6 +26,10 @@ import { readOrderHeader } from './order-header';
  */
 type Framing = 'single' | 'bulk' | 'separate' | 'lines';
 
+/**
+ * The parsed head. `order` comes from `Rlog-Order`, by which a producer keeps overlapping requests in order.
+ * `holds` comes from `Rlog-Holds`, and names entries that the log must hold for the append to be accepted.
+ */
 export interface RequestHead extends RequestParams, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
   readonly framing: Framing;
   /**
