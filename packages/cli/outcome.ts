@@ -40,6 +40,7 @@ export function isDenial(error: unknown): error is RefusedError {
 export function exitCodeOf(error: RlogError): number {
   // `stored` is true, false or 'unknown'.
   if (error.stored !== false) return EXIT.unknown;
+  // A timeout has no `problem` if no response came.
   const isSilent = error instanceof UnreachableError || (error instanceof TimeoutError && error.problem === null);
   return isSilent ? EXIT.unreachable : EXIT.refused;
 }

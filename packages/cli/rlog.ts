@@ -1,6 +1,9 @@
 /**
  * Dispatches the command line of `rlog` to a command, prints the general help, and turns a command's error
  * into a message and an exit code.
+ *
+ * `PROGRAMS` are the commands that run as separate programs, such as `rlog up`. main.ts starts those itself,
+ * so this file only lists and suggests them.
  */
 
 import { debuglog } from 'node:util';

@@ -90,7 +90,10 @@ export const HTTP_TLS_VARIABLES = (Object.keys(certificateFields()) as (keyof Va
   name.startsWith('HTTP_'),
 );
 
-/** The rules that related files are set together, and that each file holds a usable certificate or key. */
+/**
+ * The rules that related files are set together, and that each file holds a usable certificate or key. Each
+ * message is worded to follow the name of the rule's `variable`.
+ */
 export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof certificateFields>>[] = [
   {
     variable: 'HTTP_TLS_CERT_FILE',

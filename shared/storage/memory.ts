@@ -54,7 +54,12 @@ interface Kept {
 export class MemoryLogStore implements LogStore {
   readonly storeId: string;
   readonly kind = 'memory';
+  /**
+   * The outline of the log when this store was created. The caller takes this copy over and keeps it up to
+   * date, while the store uses its own `outline`.
+   */
   readonly opened = new LogOutline();
+  /** The last record's place in its atomic append, if any, when this store was created. */
   readonly openedPart: LogRecord['part'];
   /** The permission to bootstrap is a file, and this store has no folder. */
   readonly mayBootstrap = false;
@@ -66,6 +71,9 @@ export class MemoryLogStore implements LogStore {
   readonly dropPoints = [];
   hardState: HardState;
 
+  /**
+   * Set by `renew`, which asks for a new store id at the next open. `reopened` then returns an empty store.
+   */
   private isRenewalAsked = false;
   private readonly outline = new LogOutline();
   private base: MemoryBase;
@@ -73,7 +81,11 @@ export class MemoryLogStore implements LogStore {
   private readonly records: LogRecord[] = [];
   /** The running CRC-32 after each element of `records`. */
   private readonly running: number[] = [];
-  /** The id index: the entries whose ids were chosen by clients. */
+  /**
+   * The id index: the entries whose ids were chosen by clients. Each `value` is a hash of the entry's
+   * content, which outlives a trim of the entry. An id that the master generated contains its entry's seq,
+   * and needs no index.
+   */
   private readonly named = new Map<string, Found>();
   private readonly streams: StreamIndex;
   readonly consumers = new ConsumerNames(() => ({
@@ -295,6 +307,7 @@ export class MemoryLogStore implements LogStore {
     return this.streams.streamPostings(stream, range);
   }
 
+  /** Returns whether the entry with this id had this content, or null if the id is generated or unknown. */
   hadText(id: string, content: EntryContent): boolean | null {
     this.checkOpen();
     if (seqOfGeneratedId(this.outline, id) !== null) return null;

@@ -1,5 +1,8 @@
 /**
  * Draws the messages in flight on the flow diagram, and lets the user inspect, drop, delay or duplicate one.
+ *
+ * While the lab replays a run of `npm run sim`, `status.setup` is null. The user can then inspect messages,
+ * but cannot send an entry or tamper with a message.
  */
 
 import type { ComponentChildren } from 'preact';
@@ -43,6 +46,8 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
   const { inFlight, broker, nodes, setup } = status;
   const opened = inFlight.find(({ id }) => id === openId);
   const layout = new FlowLayout(view);
+  // Opening a message pauses the simulation. A pointer opens it already when pressed, which stops the moving
+  // button. The keyboard opens it through `onClick`.
   const open = (id: number) => {
     setOpenId(id);
     act(() => lab.call('pause'));

@@ -1,7 +1,8 @@
 /**
  * Reads streams as a node's HTTP adapter does, and compares each result with a scan of the node's whole log.
- * This checks rule V3 of README.md, and C1 for a consumer's position. The scan includes dropped records,
- * which the simulated disk keeps for the checkers.
+ * The scan includes dropped records, which the simulated disk keeps for the checkers. A wrong position of a
+ * consumer violates rule C1 of README.md, and any other difference violates V3 (a stream read equals the
+ * filtered log).
  *
  * In every function, `end` is the last seq that the read may see: the node's head or its commit.
  */

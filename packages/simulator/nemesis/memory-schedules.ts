@@ -38,6 +38,8 @@ export function restarts(nemesis: Nemesis): void {
 
 export function restartsAfterFailover(nemesis: Nemesis): void {
   const { random, world, profile, ledger } = nemesis;
+  // Each secondary's latest ack is recorded until the master is cut off. `deliverDelayedAcks` later replays
+  // these acks, whose stores no longer exist by then.
   const lastAcks = new Map<string, MasterEvent>();
   const { onStep } = world;
   world.onStep = (node, stepped, effects) => {
@@ -56,15 +58,23 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
   });
 
   function restartAll(former: string): void {
+    // A majority of the stores is about to be lost. From here on, the checks allow the loss of acknowledged
+    // appends, and no longer require the logs to converge.
     ledger.giveUp('all secondaries restart after a failover');
     for (const node of profile.secondaries) restart(nemesis, node, random.below(3_000));
     nemesis.plan(random.below(2_000), () => {
+      // The former master may reach the broker again. The other masters are cut off, so that it can take the
+      // lock.
       for (const node of profile.masters) if (node !== former) nemesis.cut(node);
       world.allow(former);
       deliverDelayedAcks(former);
     });
   }
 
+  /**
+   * Hands the recorded acks to the former master once it has taken the lock again, or when the wait for that
+   * times out.
+   */
   function deliverDelayedAcks(former: string): void {
     const master = world.masterOf(former);
     if (master === null) return;

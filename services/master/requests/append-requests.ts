@@ -1,6 +1,10 @@
 /**
  * Connects the clients' appends to the core, which decides them (core/admission/). This class schedules each
  * request, and performs the effects that the core emits for it: `took`, `load` and `answer`.
+ *
+ * A request is a list of *runs* (`UnitRun`), each of which holds consecutive units with the same parameters.
+ * A client that sends overlapping requests can name itself as their *producer*. The scheduler runs the tasks
+ * of one producer in the order in which it gets them.
  */
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
@@ -76,6 +80,7 @@ export class AppendRequests {
     const request = next();
     return new Promise((resolve, reject) => {
       client.onLeave(() => this.waiting.leave(request));
+      // This request appends nothing, so a `count` of 0 keeps it out of the append metrics.
       this.waiting.add(request, { writeConcern, timeoutMs, count: 0 }, (answer) => {
         client.onLeave(null);
         if (answer.outcome === 'unreadable') reject(lookups.failure as Error);
@@ -91,7 +96,11 @@ export class AppendRequests {
     this.waiting.shorten(request, count);
   }
 
-  /** Passes the core's answer on to the waiting client. */
+  /**
+   * Passes the core's answer on to the waiting client. The answer `unreadable` means that a lookup in the
+   * store has failed, with the error in `lookups.failure`. If corruption is the cause, the client gets a
+   * refusal that says whether the data is lost or being repaired.
+   */
   answer(request: number, answer: AppendAnswer): void {
     const { lookups, situation } = this.options;
     const refusal = answer.outcome === 'unreadable' ? lookups.refusalOfLoss(situation()) : null;

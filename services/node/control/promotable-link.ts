@@ -1,7 +1,8 @@
 /**
  * Keeps the control connection of a promotable node. The connection belongs to the process and outlives each
- * role. Beside the inbox it holds the reply queue that the node would need as a master, so an election needs
- * no declaration.
+ * role. `role.leads` is defined only while the role is that of a master. A master gets its answers, such as
+ * acks, in a *reply queue*. The connection holds that queue beside the inbox in either role, so an election
+ * needs no declaration.
  *
  * The link connects to the node's *home broker* first, which is normally the broker on the same host
  * (home-broker.ts). After a switch to another broker, the link returns home when it can. That move can keep
@@ -118,6 +119,10 @@ export class PromotableLink extends ControlLink {
     return message;
   }
 
+  /**
+   * Adds the home broker's name to each heartbeat. The master warns if a majority of the nodes has the same
+   * home broker (shared-homes.ts).
+   */
   protected override headersOf(message: WireMessage): Envelope['headers'] {
     const home = message.type === 'heartbeat' ? this.homeName : null;
     return home === null ? super.headersOf(message) : { [HOME_HEADER]: home };
@@ -174,7 +179,8 @@ export class PromotableLink extends ControlLink {
   /**
    * Repeats a master's last announcement after a short disconnection, which restarts the voters' election
    * timers. That must precede the declarations, which can take longer than the disconnection itself. The
-   * announcement is repeated only once, so a master that gets no session is still replaced.
+   * announcement is repeated only once, so a master that gets no session is still replaced. Nothing is
+   * repeated after `disconnectTimeoutMs`, the time after which a disconnected master is replaced.
    */
   private async repeatAnnouncement(session: AmqpSession): Promise<void> {
     const { topology, expiresMs, disconnectTimeoutMs = 0 } = this.options;
@@ -201,8 +207,9 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * Calls `onWorkingMaster` if the message is the announcement of a working master. A new master does not
-   * count for its first few heartbeats, because it may need this node to commit its epoch.
+   * Calls `onWorkingMaster` if the message is the announcement of a working master. A master that names a
+   * `successor` is stepping down. A new master does not count for `expiresMs` (a few heartbeat intervals),
+   * because it may need this node to commit its epoch.
    */
   private watchMaster(message: WireMessage | null): void {
     if (message?.type !== 'announce' || message.stalled === true || message.successor !== undefined) return;

@@ -132,7 +132,7 @@ async function reportOf(
 
 /**
  * Rewrites a link in the response of `node`, so that the client can follow it through this node. Returns null
- * if the link leads to no known node.
+ * if the link leads to no known node. `routeAt` removes the base path of a node's PUBLIC_URL from the link.
  */
 function proxiedLinkOf(location: string, node: string, directory: NodeDirectory): string | null {
   if (location.startsWith('/')) return `/nodes/${node}${directory.routeAt(node, location)}`;

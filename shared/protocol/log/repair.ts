@@ -156,6 +156,7 @@ export class Repair {
     if (this.asked !== null) this.tried.add(this.asked.node);
     if (this.awaitsRecords) this.expectCopy(now);
     this.asked = null;
+    // Nothing is damaged. Each tick resets the repair, so that new damage starts with the shortest round.
     if (holes.length === 0 && !lacksIndex) {
       this.abandoned = null;
       this.transfer = null;
@@ -189,6 +190,8 @@ export class Repair {
     if (message.type === 'fetch') return message.repair === undefined ? null : answerRepair(message, replyTo, facts);
     if (message.type === 'entries') return this.receiveRecords(now, message, replyTo, facts);
     if (message.log !== facts.sender.log) return null;
+    // An operator's force gives up the record at `message.index`. A new round first looks for a copy once
+    // more, and `endRound` sets the hole aside if none is found.
     if (message.type === 'abandon' && this.abandoned === null) {
       if (peersOf(facts).length > 0) this.expectCopy(now, LAST_CALL_MS);
       this.abandoned = message.index;
@@ -220,6 +223,8 @@ export class Repair {
     // An answer to a question that has timed out is just as useful.
     const question = asked ?? questionsOf(facts).find(({ from }) => from === prevIndex + 1);
     if (question === undefined) return probedNode === undefined ? null : [];
+    // `probedNode` is present only in the answer to a probe, and names the node that has answered. That node
+    // gets the real fetch, at most once for each question in a round.
     if (probedNode !== undefined && question.hole !== null) {
       if (this.awaitsRecords || this.tried.has(`${question.from} ${probedNode} fetch`)) return [];
       return this.fetch(now, { ...question, node: probedNode, isProbe: false }, facts);
@@ -282,6 +287,8 @@ export class Repair {
       const hole = wantedHoles(facts).find(({ keptIndex, last }) => keptIndex < abandoned && abandoned <= last);
       if (hole !== undefined) return [{ do: 'setAside', keptIndex: hole.keptIndex }];
     }
+    // While a force waits for a hole to be set aside, the minimum duration of a round is capped at
+    // `WAIT_MS_MAX`.
     const roundMs = abandoned === null ? this.roundMs : this.waitMs;
     const endsAt = Math.max(this.askedAt + this.waitMs, (this.roundAt ?? now) + roundMs);
     return now < endsAt ? [] : this.beginRound(Math.min(2 * this.roundMs, ROUND_MS.longest));
@@ -312,6 +319,9 @@ function trimmedIndexOf({ outline, first, commit }: RepairFacts): number {
 /**
  * Returns the questions of a round, in ascending order. If a hole is partly trimmed, its retained end is a
  * separate question, because the other nodes may all have dropped its beginning.
+ *
+ * While a snapshot arrives, there is no question about the indexes or about a wholly trimmed hole. That
+ * snapshot may supply the missing postings.
  */
 function questionsOf(facts: RepairFacts): Question[] {
   const questions: Question[] =
@@ -339,8 +349,14 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
   const positionAt = (index: number) => ({ index, epoch: outline.epochAt(index) ?? 0, reign: outline.reignAt(index) });
   const previous = positionAt(from - 1);
   const first = positionAt(from);
+  // `repair.node` selects the node that answers, whatever its store. Releases up to 0.5.0 ignore that field,
+  // and answer only if they have the store in `expects`.
   const store = outline.newestConfiguration().members?.voters.find((voter) => voter.node === node)?.store ?? 'none';
+  // The fetch stays within one epoch, because the other node's log may diverge from this one after that
+  // epoch.
   const last = Math.min(hole?.last ?? from, outline.endOfEpoch(first.epoch).index);
+  // The fetch also reports what this log would lose if it were truncated at the hole (`lossOf`). The master
+  // needs that to plan a force.
   const keptIndex = Math.max(hole?.keptIndex ?? outline.lastIndex, baseIndex);
   // The store needs the running checksum to verify a copy that begins inside the hole.
   const needsChecksum = !isProbe && from !== hole?.next;

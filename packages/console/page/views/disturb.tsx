@@ -1,6 +1,9 @@
 /**
  * Shows the panel in which the user can inject faults, and can pause, stop or start nodes. "Heal all" clears
  * the faults, and resumes or starts the nodes.
+ *
+ * There are two kinds of pause. A node's `isPaused` means that its process is suspended. The fault `paused`
+ * ("Hold queue") only keeps a running node from taking entries.
  */
 import type { ClusterView, Faults, NodeView } from '#console/model/view';
 import { NumberField } from '../parts/number-field';

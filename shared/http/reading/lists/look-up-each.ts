@@ -8,7 +8,8 @@ import type { LogReader } from '../log-reader';
 const AT_ONCE = 64;
 
 /**
- * Runs `find` for each item through `LogReader.lookUp`, and returns the results in the order of the items.
+ * Runs `find` for each item, and returns the results in the order of the items. If `find` needs an index
+ * block that is not cached, `LogReader.lookUp` reads that block and runs `find` again.
  */
 export async function lookUpEach<Item, Found>(
   reader: LogReader,

@@ -1,6 +1,7 @@
 /**
- * Finds a record's frame in a segment file without scanning the file from its beginning. Reads need this
- * after a start, when most segments have no read points (read-points.ts) yet.
+ * Finds a record's frame in a segment file without scanning the file from its beginning. A read starts at a
+ * *read point*, the known position of a frame (read-points.ts). These points exist only in memory, so after a
+ * start most segments have none, and reads need this search.
  *
  * No record contains the magic of a frame, and each header has its own CRC, its index and the running CRC. So
  * a read at any offset can recognize a header, and learns from it the position after that frame. The position
@@ -120,6 +121,8 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
       misses += 1;
       hopBytesLeft = RETRY_BYTES;
     }
+    // A found frame gives the position after it. The positions before and after the wanted record become read
+    // points, and so does the last one found, which narrows the span.
     for (const frame of frames)
       if (frame === frames.at(-1) || frame.index === index - 1 || frame.index === index) segment.addPoint(frame);
   }

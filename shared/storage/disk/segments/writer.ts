@@ -175,6 +175,8 @@ export class GroupWriter {
       for (const { prepared } of group) for (const work of prepared) await work;
       const encoded = encodeGroup(group, this.target.running);
       const mayUseReserve = group.every((append) => append.mayUseReserve);
+      // A group with only control records, such as a trim, must be written even on a full disk. It therefore
+      // skips `takeSpace`.
       const isControl = !group.some(hasEntry);
       if (encoded !== null && !isControl) this.target.takeSpace(encoded.bytes.length, mayUseReserve);
       if (encoded !== null) await this.target.appendGroup(encoded, isControl);
