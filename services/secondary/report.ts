@@ -51,8 +51,8 @@ export class SecondaryReporter {
 }
 
 /**
- * Returns the nodes of the newest configuration. With fixed roles, the configuration names the master only
- * among its voters, so the voters are added.
+ * Returns the nodes of the newest configuration. If any node may lead, the field `nodes` lists them all. With
+ * fixed roles that field is absent and `members` lacks the master, so the voters are added.
  */
 function nodesOf({ outline }: SecondaryView): readonly string[] {
   const { members: configuration } = outline.newestConfiguration();

@@ -62,13 +62,19 @@ export function presenceOf(position: Position, here: NodePosition, outline: LogS
   // higher by at most the number of erasures.
   const erasures = outline.formerLogs.length;
   if (erasures > 0 && id !== undefined && epoch !== undefined) {
+    // `logHead` is the head of the master's log, or null if this node does not know it. A node that lags
+    // cannot compare the id until the entry has arrived.
     const masterMayHaveSeq = seq <= (here.logHead ?? seq);
     if (seq > here.head && masterMayHaveSeq) return 'pending';
     const epochRise = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
     if (id === idHere && epochRise > 0 && epochRise <= erasures) return 'held';
   }
-  // Branches are compared before epochs, because a later branch can have lower epochs.
+  // A node on a later branch has every record that the force kept, so an entry that it lacks is lost. A node
+  // on an earlier branch has yet to learn of the force. Branches are compared before epochs, because a later
+  // branch can have lower epochs.
   if (log !== here.log) return extendsLog(here.log, log) ? 'lost' : 'pending';
+  // The entry is lost if another entry is committed at its seq, or if the log has reached a later epoch
+  // without it. Otherwise this node may lag, or may have yet to truncate its own tail.
   const isSeqCommitted = seq <= here.commit;
   const hasLaterEpoch = epoch !== undefined && outline.lastEpoch > epoch;
   return isSeqCommitted || hasLaterEpoch ? 'lost' : 'pending';

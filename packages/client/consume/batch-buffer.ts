@@ -66,7 +66,10 @@ export class BatchBuffer {
     return this.steps.splice(0);
   }
 
-  /** Ends the current or the next wait of `take`. */
+  /**
+   * Ends the current or the next wait of `take`, so that the consumer can save its position although no step
+   * has arrived.
+   */
   nudge(): void {
     this.isNudged = true;
     this.wakers.take();

@@ -20,11 +20,14 @@ export async function tokenAtTime(
 ): Promise<string | null> {
   const { token: commit, end } = await extentOf(log, signal);
   let start: string | undefined;
+  // The tail calls this function with its start token, before it yields any event. Ending the tail here keeps
+  // `events.next()` below from waiting for an entry that may never come.
   const onStart = (token: string): void => {
     start = token;
     void events.return();
   };
   const options = { ...input, fromTime: time, positions: false, committed: true, signal };
+  // The node answers only once its log holds the `anchor`, which is the commit's token or else its seq.
   const events = log.tail(options, { anchor: commit ?? String(end), onStart });
   try {
     await events.next();

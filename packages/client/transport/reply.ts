@@ -69,6 +69,7 @@ export class Reply {
    * missing.
    */
   async *lines(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string[], void> {
+    // `takeArrived` consumes the body if all of it has arrived, and otherwise returns null.
     const arrived = this.response.takeArrived?.() ?? null;
     let rest = '';
     for await (const text of arrived === null ? this.texts(silentMs) : [arrived]) {

@@ -87,9 +87,15 @@ export type SecondaryEffect =
   /** Consume the entries queue, in this session and the next ones. */
   | { readonly do: 'consume' }
   | { readonly do: 'stopConsuming' }
-  /** Send what is buffered, end the session, and connect again after a pause. */
+  /**
+   * Send what is buffered, end the session, and connect again after a pause. The node does so when it meets a
+   * master whose log it cannot follow.
+   */
   | { readonly do: 'withdraw' }
-  /** Give the store another id, and reopen it. */
+  /**
+   * Give the store another id, and reopen it. The store was rolled back, and must not count as the same
+   * voter.
+   */
   | { readonly do: 'renewStore' }
   /** End the process, because the store is broken. */
   | { readonly do: 'halt'; readonly why: string };

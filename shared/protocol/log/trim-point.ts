@@ -36,15 +36,17 @@ export class TrimPoint {
 
   /**
    * Returns the first seq that readers may see in a log with this identity, or 1 if no saved point applies to
-   * that log.
+   * that log. A point applies to the branch on which it was set, and to the earlier branches of the same log.
    */
   firstSeqOf(identity: Identity | null): number {
     return this.saved !== undefined && isPrefixOf(identity, this.saved.log) ? this.saved.first : 1;
   }
 
   /**
-   * Returns the highest seq below `seq` that may have been input for a consumer (bookkeeping.ts), according
-   * to the saved point. The point counts only if it is of exactly this branch.
+   * Returns the highest seq below `seq` that may have been input for a consumer, as opposed to bookkeeping. A
+   * consumer that has processed the returned seq loses nothing if the entries below `seq` are trimmed. The
+   * result is `seq` - 1, unless a saved point of exactly this branch shows that the entries just below were
+   * bookkeeping.
    */
   lastInputBelow(seq: number, identity: Identity | null): number {
     return lastInputIn(this.isOf(identity) ? this.saved : undefined, seq);
@@ -57,6 +59,7 @@ export class TrimPoint {
 
   /**
    * Notes that the log `log` has trimmed the entries below `first`.
+   * @param lastInput the last trimmed entry that may have been input. The default is `first` - 1.
    * @returns true if that changes the known point, which the caller then has to save
    */
   learn(log: Identity | null, first = 1, lastInput?: number): boolean {

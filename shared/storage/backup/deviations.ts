@@ -53,9 +53,15 @@ interface StateAtPoint {
  */
 export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[], state: StateAtPoint): Deviations {
   const { first = 1, idsFrom = 1, purge = 1 } = state.trim ?? {};
+  // The node had dropped the entries up to this seq before the first backup, which has a snapshot in their
+  // place.
   const lastDropped = backups[0]?.header.after.seq ?? 0;
+  // If the point is later than the first backup, the dropped entries were already trimmed at the point, and
+  // so are not missing.
   const lacksEntries = first <= lastDropped && !point.followsFirstBackup;
   const restoresEntries = state.last > lastDropped;
+  // The snapshot cannot be restored in part, so the point must be known to lie after the records that it
+  // replaces. The restore is also refused if every entry that the log had at the point is missing.
   if (!point.followsSnapshot || (lacksEntries && !restoresEntries))
     throw new RestoreRefused(
       `the backup no longer has the entries up to ${lastDropped}, and so cannot give the log at --until: it begins with entry ${lastDropped + 1}. Use an earlier backup`,

@@ -46,6 +46,7 @@ export const GAP: Scene = {
   id: 'gap',
   title: 'Total order',
   setup: THREE_NODES,
+  // The user can remove this rule. A step's `without` then replaces its caption and its check.
   rule: 'order',
   steps: [
     beginning('A master and two secondaries.'),

@@ -55,6 +55,7 @@ export class ConsoleState {
     return this.latestView;
   }
 
+  /** The samples of past cluster states that the charts show. Those of a live cluster survive a reload. */
   get samples(): ReadonlySignal<readonly Sample[]> {
     return this.latestSamples;
   }

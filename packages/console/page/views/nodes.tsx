@@ -85,6 +85,7 @@ function hasFaults({ faults }: NodeView): boolean {
 function noteOf(node: NodeView, { head, master }: ClusterView): string {
   if (node.trouble !== null) return node.trouble;
   if (node.foreignLog !== null) return `It holds the log ${node.foreignLog}.`;
+  // `differsAt` is 0 while the first differing entry is still being located.
   if (node.differsAt !== null && node.differsAt > 0) return `Its log differs from seq ${count(node.differsAt)} on.`;
   if (node.isCatchingUp) return `Catching up: ${count(Math.max(0, head - node.applied))} entries to fetch.`;
   if (node.id === master) return node.holdsLock ? 'Leads the log and holds its lock.' : 'Leads the log.';

@@ -51,8 +51,8 @@ export class Producers {
     // A further part of the latest request is admitted unless that request was interrupted. Older requests
     // are too late.
     if (request <= latest) return request === latest && request === accepted;
-    // `isContinued` marks a later part of a request. Its first part is not in the table, so that part was
-    // refused or may have left the log.
+    // `after` is 0 if the request has no predecessor. `isContinued` marks a later part of a request. Its
+    // first part is not in the table, so that part was refused or may have left the log.
     if (after > accepted || isContinued === true) return false;
     if (invalid?.request === after && (invalid.isFailStop || isFailStop)) return false;
     this.byName.delete(producer);

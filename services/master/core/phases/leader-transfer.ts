@@ -1,9 +1,12 @@
 /**
  * Transfers the leadership to another node (Raft thesis §3.10), and answers the request for the transfer.
  *
- * The successor must first answer an announcement, which shows that it is alive (`awaitsSuccessor`). The
- * leader then refuses appends until the successor holds the whole log. leadership/handover.ts keeps these
- * states and their timeouts.
+ * 1. The successor must show that it is alive, by answering a read round that begins after the request.
+ *    Appends continue meanwhile (`awaitsSuccessor`).
+ * 2. The leader refuses new appends, so that the successor can catch up.
+ * 3. The leader names the successor in an announcement, which allows that node to campaign at once.
+ *
+ * leadership/handover.ts keeps these states and their timeouts.
  */
 import { trace } from '#protocol/trace';
 import type { EventOf, Step } from '../events';
@@ -44,6 +47,7 @@ export class LeaderTransfer {
       return false;
     }
     step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
+    // This flag makes announcements carry a read round even if no read is waiting.
     leadership.reads.awaitsSuccessor = true;
     return true;
   }
@@ -58,11 +62,15 @@ export class LeaderTransfer {
     const { successor } = handover;
     if (successor === null) return;
     const { lastIndex } = log.outline;
+    // `takeAnswer` returns true once, when the successor has answered. From then on the transfer waits for
+    // the last record to be replicated. `awaitOthers` keeps that record from being held back for the next
+    // tick.
     if (handover.takeAnswer(step.now, (to, round) => leadership.reads.hasAnswered(to, round)))
       leadership.awaitOthers(lastIndex);
     const { awaitsSuccessor } = handover;
     const isCommitted = log.isIdle && log.commitIndex === lastIndex;
     const isReady = raft.canSend && isCommitted && membership.table.tracker.indexOf(successor) === lastIndex;
+    // The result is null until the successor is ready or the current step has timed out.
     const decided = handover.check(step.now, isReady && !awaitsSuccessor);
     leadership.reads.awaitsSuccessor = handover.awaitsSuccessor;
     if (decided === null) return;

@@ -26,8 +26,9 @@ export class DiskComparison {
   private isTraced = false;
 
   /**
-   * Returns whether the master's slow write is excused: this node's timed write is still under way, or was
-   * not much faster. If there is no usable result, it starts a timed write and returns false.
+   * Returns whether the master's slow write is excused, in which case the announcement restarts this node's
+   * election timer. The write is excused if this node's timed write is still under way, or was not much
+   * faster. If there is no usable result, the method starts a timed write and returns false.
    */
   excuses(now: number, { ms, bytes }: Storing, out: SecondaryEffect[]): boolean {
     const { startedAt, ownMs } = this;

@@ -23,7 +23,7 @@ interface ChangeParts extends StoreParts {
 export class StoreChanges {
   /**
    * Whether an operation that `orFault` runs, such as a snapshot or a drop, has failed on a full disk since
-   * the last `DiskLogStore.pruneSetAside`.
+   * the last `DiskLogStore.pruneSetAside`. The next call of that method then tries to free space.
    */
   wasRefusedSpace = false;
   /** The end of the queue of small-file changes. */

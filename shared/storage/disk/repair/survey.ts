@@ -61,8 +61,11 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
     onFrame({ index, bytes, offset, size, running }, { firstIndex: segment }) {
       // The scan turns an error from this callback into a fault, and ends before the record.
       if (index > keptIndex) throw new Error('it is abandoned');
+      // The outline already includes this record, which may have changed the log's identity.
       endsAtForeign = isForeign(identityOfRecords(outline), options.log);
       if (endsAtForeign) throw new Error('it is of another log');
+      // `wholeIndex` is the record's own index if the record completes a unit, and otherwise the index before
+      // its unit.
       const wholeIndex = wholeIndexAt(decodeRecord(index, bytes));
       const beginsLongerUnit = wholeIndex === index - 1;
       const endsUnit = wholeIndex === index;
@@ -76,8 +79,10 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
       if (index === commit) lastWholeUnit = last;
     },
     onFault({ kind }) {
+      // A fault in a segment's header does not by itself end the prefix, which can thus still be whole.
       const isHeaderFault = kind === 'damaged-header' || kind === 'wrong-header';
       if (!isHeaderFault) hasRecordFault = true;
+      // This asks the scan to continue. A fault of the kind `records` ends the scan regardless.
       return true;
     },
     onChunk: async (progress) => options.onProgress(progress),

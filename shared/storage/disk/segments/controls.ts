@@ -65,7 +65,8 @@ export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownContro
   const epochs = new Map(known.epochs.map(({ index, epoch }) => [index, epoch]));
   for (let index = outline.lastIndex + 1; index <= end.index; index += 1) {
     const found = controls.get(index);
-    // The placeholder of a superseded trim has no `control` field, and counts as unknown.
+    // A saved outline may reduce a trim record that a later trim has superseded to an empty object. Such a
+    // placeholder has no `control` field, and counts as unknown.
     const control = found?.control === undefined ? null : found;
     const seq = outline.lastSeq + Number(control === null);
     const record = { index, epoch: epochs.get(index) ?? outline.lastEpoch, seq, control };

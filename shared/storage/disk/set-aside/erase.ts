@@ -55,6 +55,7 @@ export async function eraseUpTo(folder: StoreLocation, seq: number, mustFree = f
       continue;
     }
     await eraseBefore(folder, segment, { ...boundary, seq, mustFree });
+    // The segments are in log order, so the remaining ones hold only later entries.
     firstSeq = boundary.firstSeq;
     break;
   }
@@ -78,9 +79,13 @@ function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | nul
     // This is a lower bound for the segment's first seq: it assumes that every record before the frame was an
     // entry. A frame with index 0 is a stub, which carries the seq before the kept entries.
     const firstSeq = frame.index === 0 ? frame.seq + 1 : frame.seq - (frame.index - (firstIndexOf(name) ?? 0));
+    // If the whole segment lies after `seq`, nothing in it is erased. Otherwise damaged bytes before this
+    // frame may hold entries up to `seq`, so the kept bytes begin with the frame.
     if (erasedEnd === null && firstSeq > seq) return { offset: SEGMENT_HEADER_BYTES, running: 0, firstSeq };
     return { offset: frame.offset, running: frame.runningBefore, firstSeq: frame.seq };
   }
+  // No readable frame is kept. Damaged bytes at the end are kept only if they follow the entry `seq`, because
+  // only then are they certain to hold later entries.
   if (erasedEnd?.seq !== seq) return null;
   const isFollowedByDamage = !isZero(bytes.subarray(erasedEnd.offset));
   return isFollowedByDamage ? { ...erasedEnd, firstSeq: seq + 1 } : null;
@@ -93,6 +98,7 @@ async function eraseBefore(
   { offset, running, seq, mustFree }: Boundary & { readonly seq: number; readonly mustFree: boolean },
 ): Promise<void> {
   const stubAt = offset - FRAME_HEADER_BYTES;
+  // If no frame fits before the boundary, there is no entry to erase.
   if (stubAt < SEGMENT_HEADER_BYTES) return;
   const stub = stubOf({ seq, running });
   for (const part of segment.parts) await overwrite(folder, part, { at: stubAt, bytes: stub });
