@@ -80,6 +80,7 @@ export class PromotableNode {
       trace: traceTo(logger),
       callbackThrew: (error) => handle.fail(error),
     });
+    // With QUORUM_APPEND=false there are no votes, so the lock alone chooses the master.
     const hasPreVotes = settings.master.quorumAppend;
     this.succession = new Succession({ ...settings[first], node, isBootstrapNode: first === 'master', hasPreVotes });
   }
@@ -113,6 +114,7 @@ export class PromotableNode {
   private tickAsMaster({ node, store: { shortage } }: Extract<RoleInstance, { role: 'master' }>): void {
     const now = performance.now();
     const status = node.leaderStatus();
+    // `shortage` is set while the disk is too full to take entries. A node with free space should then lead.
     const canLeaveFullDisk = shortage !== null && node.hasSuccessor();
     const decision = this.succession.lead(now, status, canLeaveFullDisk);
     if (decision === 'follow') this.become('secondary');
@@ -121,6 +123,10 @@ export class PromotableNode {
     void this.transfer(node, null);
   }
 
+  /**
+   * Carries out the succession's moves. `ask` requests pre-votes, and each reply causes an extra tick, so
+   * that a won pre-vote need not wait for the timer.
+   */
   private tickAsSecondary(node: SecondaryNode): void {
     for (const move of this.succession.follow(performance.now(), node.eligibility())) {
       if (move === 'lead') this.become('master');
@@ -143,6 +149,10 @@ export class PromotableNode {
     if (state !== 'unknown' && this.host.instance?.node === node) node.recordProbe(probe, state !== 'alive');
   }
 
+  /**
+   * Asks the broker whether the lock is free, and tells the succession unless the role instance was replaced
+   * meanwhile.
+   */
   private async lookAtLock(node: SecondaryNode): Promise<void> {
     if (this.isLooking) return;
     this.isLooking = true;
@@ -156,6 +166,8 @@ export class PromotableNode {
     const { host, succession } = this;
     const { logger } = this.parts;
     if (host.instance === null) return;
+    // The host normally holds incoming requests during the change. With a stalled disk the change may take
+    // long, so the host refuses them at once.
     const isDiskStalled = host.instance.role === 'master' && host.instance.node.leaderStatus().isDiskStalled;
     const startedAt = performance.now();
     if (role === 'master') succession.becomeMaster();
@@ -194,6 +206,7 @@ export class PromotableNode {
    */
   private async transfer(node: MasterNode, to: string | null): Promise<MasterChange> {
     const transfer = await node.handOver(to);
+    // `ready` means that the successor can take over, and that this node must end its leadership at once.
     if (transfer.outcome !== 'ready') return transfer;
     this.become('secondary');
     const deadline = performance.now() + SUCCESSION_MS;

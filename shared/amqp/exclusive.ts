@@ -37,7 +37,8 @@ export class LockedError extends AmqpError {
 /**
  * Takes the name, and returns the queue that this connection now holds: `name` or one of its fallbacks.
  * Rejects with a `LockedError` or another `AmqpError`.
- * @param take the procedure to follow. The log's lock needs `takeLock`.
+ * @param take the procedure to follow. The log's lock needs `takeLock`, which keeps the queue only if the
+ * broker reports all the other names as missing or dead.
  */
 export async function takeExclusive(
   session: ExclusiveSession,

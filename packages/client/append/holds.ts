@@ -16,6 +16,10 @@ export interface ParsedToken {
   readonly origin: string;
 }
 
+/**
+ * Matches `SEQ-EPOCH.COMMIT.REIGN.LOG`, in which the epoch and the commit are in base 36. It captures the
+ * seq, the epoch and the origin, `REIGN.LOG`.
+ */
 const TOKEN = /^([0-9]+)-([0-9a-z]+)\.[0-9a-z]+\.([\w~]*\.[\w~]*)$/;
 /** The maximum number of tokens that a master accepts in one request. */
 const TOKENS_MAX = 64;
@@ -61,7 +65,10 @@ export class Holds {
     return true;
   }
 
-  /** The tokens for the header, with the highest seq first. */
+  /**
+   * The tokens for the header, with the highest seq first. The caller may also send the first token's seq and
+   * epoch separately, for a master of an earlier release that ignores the header.
+   */
   get tokens(): readonly ParsedToken[] {
     return [...this.byOrigin.values()].sort((a, b) => b.seq - a.seq);
   }

@@ -1,7 +1,6 @@
 /**
  * Decides what to do about requests that get no answer: probe, send a copy, move to another node, or fail.
  * The functions here change nothing. liveness.ts calls `decide` repeatedly, and carries out the decisions.
- * nodes.ts defines the terms.
  *
  * A frozen node closes no connection, so the client sees only silence. But silence proves nothing, because a
  * request may rightly wait for a slow member. An answered probe proves nothing either, because the address
@@ -10,6 +9,23 @@
  * A silent request therefore stays open. It moves if a better node is known, and it fails once the silence of
  * its address has spent the call's retry budget. Meanwhile probe-pace.ts paces its probes, and evidence.ts
  * decides whether a copy is worth sending.
+ *
+ * This file uses these terms (nodes.ts has the full list):
+ *
+ * - A request *moves* when its attempt ends with a `MovedError`. The next attempt starts at once, and costs
+ *   no retry.
+ * - A request's `needs` is the kind of node to which it may move: `master` or `any`. Null means that the
+ *   request is *pinned* to its address, for example because it must not be sent twice.
+ * - A request's `remedy` is its response to silence. `hedge` sends a copy, and `resume` ends the attempt so
+ *   that the next attempt continues after the last item received.
+ * - *Evidence* is a prompt answer to a probe that was sent after the request. It shows that a copy would be
+ *   served sooner, and would not just add to an overload. A *blind* copy is a rare copy without evidence from
+ *   the master.
+ * - A node is *current* if it is not stale. It is *unfit* for a request if it is stale, except that a node
+ *   that merely lags can still pass a request on to the master.
+ * - A node is *suspect* if it is unfit, or if it is silent or slow and the request needs the master.
+ * - `cluster.stateOf(url, 'life', since)` is the role, epoch and staleness that an address last reported, if
+ *   it was asked at `since` or later.
  */
 import { MovedError, type RlogError, SilenceError, UnreachableError } from '../errors';
 import { type Cluster, PROBE_MS_MAX, type Search, SUSPECT_AFTER_MS_MIN } from './cluster';
@@ -139,7 +155,8 @@ function decideSearch(cluster: Cluster, search: RunningSearch, now: number): Dec
 function endAfterSilence(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { baseUrl, needs, attempt } = request;
   const silentSince = silentSinceOf(cluster, request, now);
-  // Any node can answer a read, so a read leaves earlier for a node that responds, even a stale node.
+  // Any node can answer a read, so a read leaves earlier for a node that responds, even a stale node. The
+  // wait doubles with each move since the call's last progress.
   const mayLeave = needs === 'any' && now - silentSince >= UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
   const other = mayLeave
     ? cluster.besides(baseUrl).find((url) => cluster.stateOf(url, 'life', silentSince))
@@ -165,7 +182,8 @@ function endAtSuspectNode(cluster: Cluster, request: Waiting, now: number): Rlog
     const isCurrent = other?.stale === null;
     if (isPinned || !isCurrent || other.role === null) return false;
     // An epoch has only one master. A master of the same epoch is thus the request's own node under another
-    // address, or the master to which that node forwards. Moving there would gain nothing.
+    // address, or the master to which that node forwards. Moving there would gain nothing, unless the
+    // request's node reports that it is cut off from the quorum.
     const isSameMaster = own?.epoch === other.epoch && own.stale !== 'no-quorum';
     return needs === 'any' || (other.role === 'master' && !isSameMaster);
   });

@@ -89,7 +89,10 @@ export class LogChecker implements Watcher {
   leaderships = 0;
   readonly committed = new CommitBook();
   readonly trims = new TrimBook();
-  /** The highest trim point that each disk has saved. */
+  /**
+   * The highest trim point that each disk has saved in its hard state. The master announces this point, so a
+   * node can know of a trim without holding a trim record.
+   */
   private readonly trimPoints = new Map<DiskModel, number>();
   /** Every record that any disk has stored, by reign and then by index. */
   private readonly known = new Map<string, Map<number, KnownRecord>>();
@@ -151,13 +154,15 @@ export class LogChecker implements Watcher {
     this.events.changing(process);
   }
 
+  /** Is called after a store has got a new id, and after an attempt to install a snapshot. */
   renewed(disk: DiskModel): void {
     this.lost(disk);
   }
 
   /**
    * Checks that a snapshot covers every record of the log that it replaces. The store keeps its id, so it
-   * must not lose an acknowledged record unless that record was trimmed.
+   * must not lose an acknowledged record unless that record was trimmed. `kept` is the disk's log without the
+   * records that a queued truncation will remove.
    */
   installing({ node, kept }: DiskModel, snapshot: readonly LogRecord[]): void {
     const last = kept.at(-1);
@@ -257,8 +262,8 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * Returns the highest trim point that the disk has saved, but at most the seq after the disk's saved
-   * commit.
+   * Returns the seq below which the disk's saved trim point allows it to give up entries. A node may give up
+   * only entries that its disk knows as committed, so the result is at most the seq after the saved commit.
    */
   private trimPointOf(disk: DiskModel): number {
     const { outline, savedCommit } = this.trackedOf(disk);
@@ -268,7 +273,9 @@ export class LogChecker implements Watcher {
   }
 
   /**
-   * Checks that a trim justifies the first seq that a node shows, and that this seq does not move back (S2).
+   * Checks that a trim justifies where a node's log begins (S2). `first` is the first seq that the node
+   * retains, and must not move back. `firstVisible` is the first seq that readers see. It can be higher,
+   * because a saved trim point hides entries before the node gives them up.
    */
   private checkFirstSeq({ node, shown: { first, firstVisible, outline }, disk }: SimProcess): void {
     if (firstVisible > 1) this.trims.check(outline.identity, firstVisible, `${node} begins at`);
@@ -374,6 +381,10 @@ export class LogChecker implements Watcher {
     ids.set(record.id, record);
   }
 
+  /**
+   * Checks the effects of one step of a master. The trace event `member.differs` means that the master has
+   * found a member whose log differs from its own, which must not happen while the guarantee holds.
+   */
   private checkMaster(process: SimProcess, machine: MasterMachine, effects: readonly MasterEffect[]): void {
     const { node, disk } = process;
     // Only a leader is checked, because a candidate fetches at most one batch.
@@ -397,6 +408,10 @@ export class LogChecker implements Watcher {
     }
   }
 
+  /**
+   * Checks that a master's message names a log (S8), and that no other reign has stored a record of its epoch
+   * (S6). Only `checkEpochStart` assigns an epoch to a reign.
+   */
   private checkReign({ epoch, reign, log }: Pick<MessageOf<'announce'>, 'epoch' | 'reign' | 'log'>): void {
     if (log === null) throw new Violation('S8', `reign ${reign} of epoch ${epoch} says no log`);
     if (!this.logOf.has(reign)) this.logOf.set(reign, log);
@@ -458,6 +473,10 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${node} says that ${id} is stored as ${seq}, and does not have it`);
   }
 
+  /**
+   * Returns the model of a disk, and builds it from the disk's contents at first use. `disk.outline` returns
+   * a new outline each time, so the checker may change its copy.
+   */
   private trackedOf(disk: DiskModel): TrackedDisk {
     const known = this.tracked.get(disk);
     if (known !== undefined) return known;

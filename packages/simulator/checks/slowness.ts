@@ -48,7 +48,7 @@ export class Slowness {
 
   /**
    * Slows the cluster down, runs the loads and restores the speed. Throws a `Violation` if L5 or L6 is
-   * broken.
+   * broken. Each `yield` lets the simulation run until the yielded time.
    */
   *check(master: MasterProcess): Course {
     const { world, random } = this.parts;
@@ -89,6 +89,7 @@ export class Slowness {
 
   private *failOver(master: MasterProcess): Course {
     const { world, clients, random, kill, leaderships } = this.parts;
+    // With five voters, a majority remains without both the failed master and the laggard.
     const hasLaggard = master.machine.view.voters.length >= 5 && random.chance(0.7);
     if (hasLaggard) yield* this.leaveHeirBehind(master);
     const boundMs = this.failoverMs(hasLaggard);

@@ -19,7 +19,9 @@ export class EntriesQueue {
   ready: Envelope[] = [];
   readonly unsettled = new Map<number, Envelope>();
   consumer: Consumer | null = null;
+  /** Whether the broker routes published batches to this queue. */
   isBound = true;
+  /** The size of the ready messages. Unsettled messages do not count. */
   private bytes = 0;
 
   /**
@@ -44,7 +46,12 @@ export class EntriesQueue {
     }
   }
 
-  /** Delivers ready messages until the consumer has `prefetch` unsettled ones. */
+  /**
+   * Delivers ready messages until the consumer has `prefetch` unsettled ones.
+   *
+   * A user of the lab can drop or duplicate a delivery on its way. The queue settles a dropped delivery
+   * itself, because the consumer never will. A duplicate is enqueued again, and so gets a tag of its own.
+   */
   pump(prefetch: number): void {
     const { consumer } = this;
     if (consumer === null || !this.isServed(consumer.connection)) return;

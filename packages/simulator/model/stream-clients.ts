@@ -101,6 +101,7 @@ export class StreamClients {
     const end = random.pick([process.head, process.shown.commit]);
     const from = random.chance(0.7) ? 1 + random.below(end + 2) : null;
     const limit = random.chance(0.7) ? random.between(1, 20) : null;
+    // The result is not needed: the call itself checks the node's summary against a scan of its log.
     readSummary(process, stream, end);
     checkPage(process, stream, { from, limit, order: random.pick(['asc', 'desc'] as const) }, end);
   }

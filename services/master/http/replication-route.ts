@@ -44,6 +44,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
   const { w, timeoutMs, holds } = query.data;
   const isStillHeld = await requireHeld(ctx, master, holds, seq);
+  // This throws unless the caller's grant covers the entry.
   await permitSeq(ctx, master.reader, seq);
   // The log can be truncated during any `await`. The request then starts over.
   if (!isStillHeld()) return sendReplication(ctx, options);

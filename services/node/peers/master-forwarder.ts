@@ -39,6 +39,7 @@ interface ForwarderParts {
 interface Target extends Leader {
   /** The URL at which this node reaches the master. */
   readonly url: string;
+  /** Probes the master while requests wait for it, and gives them up if it is lost. */
   readonly watch: MasterWatch;
 }
 
@@ -71,11 +72,17 @@ class MasterForwarder {
     this.peerUrls = new Map(Object.entries(parts.peerUrls ?? {}));
   }
 
+  /**
+   * Starts to forward the request, or returns null to leave it to this node's own routes. For example, those
+   * routes get a request that does not need the master, or that another node has already forwarded.
+   */
   take(ctx: Context): ReturnType<Forward> {
     const leader = this.parts.leader();
     if (leader === null || ctx.req.headers[FORWARDED_HEADER] !== undefined) return null;
     const route = masterRouteOf(ctx);
     if (route === null) return null;
+    // `isOutOfReach` means that the master announces a loopback address, but the client has reached this node
+    // under another name. The master may then run on another machine, which that address does not reach.
     const isUnreachable = !this.peerUrls.has(leader.node) && isOutOfReach(leader.httpUrl, ctx);
     if (isUnreachable) return null;
     return { route, answered: this.forward(ctx, this.targetOf(leader)) };
@@ -91,6 +98,8 @@ class MasterForwarder {
     if (relayed instanceof Unanswered) return sendUnanswered(ctx, relayed, this.problemOf(target, relayed, signal));
     if (relayed.response.statusCode === 307) return sendProblem(ctx, notLeading(ctx, target, relayed));
     ctx.set('Rlog-Master', target.httpUrl);
+    // The links in the master's response begin with the master's base path, which does not apply at this
+    // node.
     passOn(ctx, relayed, (link) => withoutBasePath(link, basePathIn(target.httpUrl)));
   }
 
@@ -103,6 +112,10 @@ class MasterForwarder {
     return this.target;
   }
 
+  /**
+   * Tells the `MasterWatch` how this node sees the master. The watch gives up sooner on a `former` master.
+   * Any master counts as former once this node stops or changes its role.
+   */
   private statusOf(master: Leader): 'heard' | 'unheard' | 'former' {
     if (this.parts.stopping.aborted) return 'former';
     const leader = this.parts.leader();

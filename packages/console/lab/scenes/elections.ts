@@ -1,5 +1,9 @@
 /**
  * Defines the scenes about who may lead: a lost majority, a failover, and two nodes that both claim to lead.
+ *
+ * A step performs its `acts`, and ends once `forMs` has passed and `holds` finds its caption true (scene.ts).
+ * `without` replaces the caption and the check if the user has removed the scene's `rule` from the protocol.
+ * `view.closed` is the reason why appends are refused, or null if they are accepted.
  */
 import { append, beginning, holdsExactly, isEqual, isSettled, isWell, queued, RECOVERY, setDropRate } from './parts';
 import type { Scene } from './scene';

@@ -36,6 +36,10 @@ export class ForceOrder {
     return this.isBranchForced || this.isNewLogForced;
   }
 
+  /**
+   * Whether a force is prepared. A candidate may then adopt the identity of the log that the force would
+   * continue, even if too few nodes report that log for an ordinary adoption.
+   */
   isPrepared(now: number): boolean {
     return now < this.preparedUntil;
   }
@@ -50,9 +54,10 @@ export class ForceOrder {
   }
 
   /**
-   * Keeps the lock briefly without preparing the force. This is for a request whose outcome may differ from
-   * the one that the operator has approved. Unlike `prepare`, it does not let the master adopt the log that a
-   * force would continue.
+   * Keeps the lock briefly without preparing the force. An operator can approve one particular plan for the
+   * force. The master calls this method if its current plan differs from the approved one, or cannot be
+   * compared with it yet. It then goes on listening until the operator asks again, and adopts no log for the
+   * force.
    */
   hold(now: number): void {
     this.heldUntil = now + HELD_MS;

@@ -57,7 +57,10 @@ export function scanHeaders(buffer: Buffer, from: ScanPosition, visit: FrameVisi
   return scanFrames(buffer, from, visit, false);
 }
 
-/** Describes the damage to a record's bytes, for `ScanEnd.fault`. */
+/**
+ * Describes the damage to a record's bytes, for `ScanEnd.fault`. *Filler* is the fixed byte that a read
+ * returns in place of an unreadable sector (io/bad-sectors.ts).
+ */
 export function bytesFault(bytes: Buffer): string {
   return hasFiller(bytes) || endsInFiller(bytes)
     ? 'its bytes give a read error'
