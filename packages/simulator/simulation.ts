@@ -467,9 +467,13 @@ export class Simulation {
     });
   }
 
-  /** The nodes that the healed cluster must have as members, apart from the master. */
+  /**
+   * The nodes that the healed cluster must have as members, apart from the master. *Guests* are nodes that
+   * the settings do not name, and that become members by joining.
+   */
   private get members(): readonly string[] {
     const all = [...this.profile.secondaries, ...(this.profile.wild?.guests ?? [])];
+    // If any node may lead, the profile's `secondaries` names all nodes, including the current master.
     const leader = this.profile.isPromotable ? this.leadingMaster()?.node : undefined;
     return all.filter((node) => node !== leader);
   }
@@ -500,6 +504,8 @@ export class Simulation {
     this.history.judge(entries);
     const fault = consumptionFault(entries, CONSUMER);
     if (fault !== null) throw new Violation('C1', fault);
+    // `keepsAll` means that the run has a single master, which never loses its disk. No node may then have
+    // truncated a complete unit. `wholeTruncations` counts the truncated entries that ended a unit.
     if (keepsAll(this.profile) && this.checker.wholeTruncations > 0)
       throw new Violation('S4', `${this.checker.truncations} entries were cut, and the one master has kept its disk`);
   }

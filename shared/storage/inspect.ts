@@ -197,19 +197,23 @@ class Inspector {
     const salvage =
       (await this.unlessDamaged(readSalvage(this.location), 'salvage.json')) ?? (await this.pendingRepair());
     const manifest = await this.unlessDamaged(readManifest(this.location), MANIFEST);
+    // A restore begins by writing its note with a null log id, and fills the id in when the store is
+    // complete.
     if ((await readRestoreNote(this.location))?.log === null)
       this.damage({ file: directory, what: 'a restore into it has not finished' });
     const isStore = names.includes(MANIFEST) || segmentsAmong(names).length > 0 || names.includes('salvage.json');
     if (!isStore) return null;
     if (!names.includes(MANIFEST) && salvage === null) this.damage({ file: MANIFEST, what: 'it is missing' });
     const hardState = await this.unlessDamaged(readHardState(this.location), 'promise.json');
-    // The marker is read before the segments. Otherwise a running node could advance the marker past the
-    // records that were read, and the log would seem to have lost its tail.
+    // The marker file says how far the log was synced, and is read before the segments. Otherwise a running
+    // node could advance the marker past the records that were read, and the log would seem to have lost its
+    // tail.
     const synced = (await readSynced(fileSystem, join(directory, MARKER))) ?? NOTHING_SYNCED;
     const commit = hardState?.commit ?? 0;
     const log = manifest?.log ?? salvage?.kept.log ?? null;
     const { controls } = await readControls(this.location, manifest?.storeId ?? '');
-    // The trim point is the highest one in the hard state or in a committed trim record.
+    // The trim point is the highest one in the hard state or in a committed trim record. The hard state's
+    // point counts only if it was saved for this log.
     const first = controls.reduce(
       (seq, { control }) => (control.control === 'trim' ? Math.max(seq, control.first) : seq),
       hardState?.trimmed?.log === log ? hardState.trimmed.first : 1,
@@ -256,6 +260,7 @@ class Inspector {
       bytes: walked.bytes,
       segments: segments.length,
       tornBytes: walked.tornBytes,
+      // The scan stops before a damaged record. If that record is an entry, it therefore has the next seq.
       damages: this.damages.map((found) => (found.record === null ? found : { ...found, seq: outline.lastSeq + 1 })),
       checkpoint: storeId === null ? null : ((await readCheckpoint(this.location, storeId))?.outline.lastIndex ?? null),
       salvage: salvage === null ? null : withoutKept(salvage),

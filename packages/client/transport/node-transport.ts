@@ -61,8 +61,9 @@ class Endpoint {
     isAlone,
   }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
-    // Without idle connections in the pool, the request opens a new one. With `isAlone`, it bypasses the
-    // pool.
+    // `isFresh` asks for a new connection, because a load balancer chooses a node only when a connection
+    // opens. Closing the idle connections makes the pool open one. `isAlone` asks for a connection outside
+    // the pool, so the pooled connections can stay.
     if (isFresh && !isAlone) this.closeIdle();
     // A new Agent gives the request its own connection. `agent: false` would instantiate the class of the
     // application's global agent, which may be a proxy agent.

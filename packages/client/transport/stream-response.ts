@@ -50,6 +50,7 @@ export class StreamResponse implements TransportResponse, ResponseHeaders, BodyR
     return this.get(name) !== null;
   }
 
+  /** Consumes the body and returns it as text if all of it has arrived. Otherwise returns null. */
   takeArrived(): string | null {
     return this.outcome === 'ended' ? String(this.take()) : null;
   }

@@ -91,7 +91,10 @@ export class Readers {
     for (const tail of this.tails) tail.finish(process);
   }
 
-  /** Calls `read` at random intervals with a random node, until the readers stop or a disk is rolled back. */
+  /**
+   * Calls `read` at random intervals with a random node, until the readers stop or a disk is rolled back. A
+   * rolled-back disk has forgotten votes and acks, on which the checked rules rely.
+   */
   private keepReading(read: (process: SimProcess) => void): void {
     this.world.timeline.after(1 + this.random.below(2 * THINK_MS), () => {
       if (this.isOver || !this.ledger.hasNoRollback) return;
@@ -104,6 +107,10 @@ export class Readers {
     });
   }
 
+  /**
+   * Checks that the node has the acknowledged entry at its seq. A node with records of another log or branch
+   * is skipped. A missing entry is allowed if the run has done more damage than the log must survive.
+   */
   private compare({ node, shown, disk }: SimProcess, { seq, text, log }: Expected): void {
     if (shown.outline.identity !== log) return;
     const record = disk.durableRecords[(shown.outline.indexOf(seq) ?? 0) - 1];
@@ -116,8 +123,9 @@ export class Readers {
   /** Reads the node's committed entries, and compares them with those that were read before. */
   private readCommitted({ node, shown, disk }: SimProcess): void {
     const log = shown.identity;
-    // After a force, a node may follow the new branch before it has stored that branch's first record. Such a
-    // node cannot say what is committed in the new branch.
+    // `shown.identity` is the branch that the node follows, and `outline.identity` is the branch of its
+    // records. After a force, a node may follow the new branch before it has stored that branch's first
+    // record. Such a node cannot say what is committed in the new branch.
     if (log === null || shown.outline.identity !== log) return;
     const readBefore = this.commits.get(log) ?? [];
     this.commits.set(log, readBefore);
@@ -176,6 +184,10 @@ class Tail {
       );
   }
 
+  /**
+   * Checks that the node may reset the tail, and drops the copy's entries from the seq `from` on. The reason
+   * `cut` claims a truncation, which is possible only in the token's own branch or a later one.
+   */
   private reset(
     { node }: SimProcess,
     token: ResumeToken,

@@ -27,7 +27,15 @@ const SEARCHING: ForcePlan = {
   detail: 'The nodes look for an intact copy once more. Without one, they set aside their logs from the damage on.',
 };
 
-/** Wraps `intact`, which plans and runs the force of a log without holes. */
+/**
+ * Wraps `intact`, which plans and runs the *ordinary* force: the one that ignores holes.
+ *
+ * A *plan* says what a force would do now, and a force is carried out only if its plan is `ready`. Before
+ * that, the master is `listening` for other nodes, or `fetching` the best log from one of them. `approved` is
+ * the id of the plan that the operator has agreed to, and `ifApproved` refuses a plan with another id.
+ *
+ * With `begin === 'new'`, the force bootstraps a log instead of continuing one, so no hole is in its way.
+ */
 export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
   return {
     async forcePlan(begin) {
@@ -49,8 +57,9 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
       const plan = ifApproved(planWithout(obstacle, ordinary), approved);
       if (plan.state !== 'ready') return plan;
       // The master must keep the lock until the operator asks again, and a force request makes it do so. If
-      // the plan is `fetching`, approving it also lets a blank master adopt the log. Nothing is forced yet,
-      // because the request approves either a plan that is not ready or no plan at all.
+      // the ordinary plan is `fetching`, the request approves its id (`ordinary.plan`), which also lets a
+      // blank master adopt the log. Nothing is forced yet, because the request approves either a plan that is
+      // not ready or no plan at all.
       await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : NO_PLAN_ID);
       node.abandon(obstacle.index);
       return SEARCHING;

@@ -35,6 +35,7 @@ export function asNewLog(
   const { reign, node, store } = bootstrapRecord;
   const former = new LogOutline();
   former.restore(base.outline);
+  // A configuration has the list `nodes` only if any node may lead. The new log keeps that mode.
   const { nodes } = former.newestConfiguration().members ?? {};
   const configuration = { control: 'members', voters: [{ node, store }], members: [] } as const;
   const newest = (kind: Control['control']): Control[] =>

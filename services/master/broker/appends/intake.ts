@@ -198,6 +198,9 @@ export class Intake {
       // master.
       return this.reject(delivery, problem, isUnmetCondition(disposition.why));
     }
+    // The client is answered according to its own `w`. The delivery is settled only once the entry is
+    // committed, because until then a later master may truncate the entry, and the queue must still have the
+    // message.
     passTurn(delivery);
     await this.answer(delivery, await answerOf(outcome, this.options.master));
     if (!isCommitted(disposition.seq)) {
@@ -225,7 +228,11 @@ export class Intake {
             failed,
           }),
         );
+        // `lost` means that corruption has destroyed data on which the append depends, so a retry cannot
+        // help.
         const isTemporaryRefusal = outcome.outcome === 'refused' && outcome.problem !== 'lost';
+        // The master passes the turn as soon as the entry has a position (`clientOf`). Later deliveries may
+        // have been submitted since then, so a retry in place would append this one out of order.
         const hasTurn = delivery.passTurn !== null;
         if (!isTemporaryRefusal || !hasTurn) return outcome;
       }
@@ -244,7 +251,9 @@ export class Intake {
    */
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
     const { master, quorumAppend } = this.options;
+    // A sender that may not read the stream must not learn from the reply whether an entry exists there.
     const isLookupForbidden = !mayLookUp(delivery.message, this.options);
+    // An id conflict is itself the result of a lookup of this id.
     const skipsLookup = isLookupForbidden || problem.kind === PROBLEM_KINDS.idConflict;
     const earlier = skipsLookup ? null : await this.earlierDisposition(delivery);
     if (earlier?.is === 'later') return false;

@@ -80,6 +80,7 @@ export class AppendQueue implements SessionWork {
   /** Resolves when the channel of the last intake that ended is closed. */
   private closing: Promise<void> = Promise.resolve();
   private trouble: string | null = null;
+  /** Creates the consumers, and removes messages whose delivery makes the broker close the connection. */
   private readonly screening = new Screening();
   private readonly directReplies = new DirectReplies();
 
@@ -144,7 +145,13 @@ export class AppendQueue implements SessionWork {
     return { isClassic, hasDeliveryLimit: !isClassic };
   }
 
-  /** Resolves when no earlier consumer can hold appends, or the session was detached. */
+  /**
+   * Resolves when no earlier consumer can hold appends, or the session was detached.
+   *
+   * Since RabbitMQ 4.3, a quorum queue leaves its deliveries with a consumer for a while after that
+   * consumer's broker is lost. If this master consumed at once, later appends would overtake those
+   * deliveries.
+   */
   private untilAlone(session: AmqpSession): Promise<void> {
     return session.onThrowAwayChannel('former consumer', async (channel) => {
       const former = new FormerConsumer();
@@ -197,6 +204,8 @@ export class AppendQueue implements SessionWork {
       { queue, prefetch, isPrefetchFixed: !isClassic, restarted: 'appends.consumer-restarted' },
       {
         delivery: (message, handle) => void intake.take(message, handle).catch(fail),
+        // The queue is gone. Ending the publisher makes `watch` reject, and `serve` then declares the queue
+        // again.
         missing: () => void publisher.endWithout(queue),
         callbackThrew: fail,
         trace,

@@ -196,7 +196,8 @@ function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter):
   const hasFollowed = (voter: Voter) => holders.some((holder) => sameVoter(holder, voter));
   // A follower that has no record of the branch yet reports the voters from before the force. If most of
   // those voters have not followed the branch, they can still continue the former log. Adopting the branch
-  // could then leave no node that can be elected.
+  // could then leave no node that can be elected. The exception for a single voter lets this master adopt the
+  // branch if it is that voter itself.
   const formerLogCanContinue =
     end.log !== identity && voters.length > 1 && isMajority(voters, (voter) => !hasFollowed(voter));
   return !formerLogCanContinue && isMajority(voters, (voter) => sameVoter(voter, self) || hasFollowed(voter));

@@ -74,6 +74,7 @@ export class Membership {
   get isOutsider(): boolean {
     const { node } = this.self;
     if (this.settings.promotable === true) return this.removed.includes(node);
+    // A configuration has the list `nodes` only if promotable nodes run the log.
     const nodes = this.outline.newestConfiguration().members?.nodes;
     return nodes !== undefined && !nodes.includes(node);
   }
@@ -131,7 +132,10 @@ export class Membership {
     return quorumOf(this.members.length + this.unlistedCount, this.table.aliveCount, this.settings.quorumAppend);
   }
 
-  /** Whether too few nodes are alive to commit an entry or to elect a master. */
+  /**
+   * Whether too few nodes are alive to commit an entry or to elect a master. Unlike `quorum`, this ignores
+   * QUORUM_APPEND and `unlistedCount`.
+   */
   get isShortOfNodes(): boolean {
     return !quorumOf(this.members.length, this.table.aliveCount, true).ok;
   }
@@ -196,6 +200,7 @@ export class Membership {
   get lostVoters(): readonly string[] {
     const { voterStores: voters, table } = this;
     const isLost = (node: string): boolean => {
+      // The store id is '' if the node has never been heard.
       const store = table.tracker.storeOf(node);
       return store !== '' && !includesVoter(voters, { node, store });
     };
@@ -311,8 +316,9 @@ export class Membership {
   }
 
   /**
-   * The newest configuration as this master sees it: `members` are the other nodes. While the log has
-   * none, this node is the only voter.
+   * The newest configuration as this master sees it: `members` are the other nodes. The stored `members` omit
+   * the master that wrote the record, which may have been another node. While the log has no configuration,
+   * this node is the only voter.
    */
   get configuration(): MembersControl {
     const { members: stored } = this.outline.newestConfiguration();

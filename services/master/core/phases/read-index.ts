@@ -19,7 +19,8 @@ export function beginRead(state: MasterState, leadership: Leadership, request: n
   if (!state.membership.hasEnoughVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
-  // The read also waits until these records are committed, so their replication must not be delayed.
+  // The read also waits until these records are committed. Unless they are marked as awaited, the master may
+  // hold their replication back until the next tick.
   leadership.awaitOthers(state.log.durableIndex);
 }
 
@@ -30,6 +31,7 @@ export function beginRead(state: MasterState, leadership: Leadership, request: n
 export function answerReads(state: MasterState, { reads }: Leadership, step: Step): boolean {
   if (reads.isEmpty) return false;
   const { table, configuration } = state.membership;
+  // A member's answer does not count if its log differs from the leader's or was rolled back (`agrees`).
   const hasAnswered = (voter: Voter, round: number): boolean =>
     sameVoter(voter, state.self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
   const isConfirmed = (round: number): boolean => isMajority(configuration.voters, (each) => hasAnswered(each, round));

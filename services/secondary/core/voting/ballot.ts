@@ -133,7 +133,8 @@ export class Ballot {
     const { epoch, reign } = message;
     // A candidate without a log is treated as one that looks for this node's log.
     const log = message.log ?? this.identity;
-    // A blank node stays blank, because the candidate may lose.
+    // The hard state's `log` is the log in which the epoch counts, and its `identity` is the log to which
+    // this node belongs. A blank node stays blank, because the candidate may lose.
     const identity = this.identity === null ? null : log;
     const votedFor = this.isUpToDate(message, identity) ? voterKey(message) : null;
     this.save({ epoch, reign, votedFor, log, identity }, out);

@@ -25,8 +25,8 @@ import { type Disk, type Step, StepQueue } from './step-queue';
  */
 const FINITE_STEPS_PER_TICKET = 16;
 /**
- * While at least this many steps hang, new steps read small chunks, because the hanging steps may all resume
- * at once.
+ * While at least this many steps hang, for example on a bad sector, new steps read small chunks. The queue no
+ * longer reserves bytes for a hanging step (it is *written off*), and all of them may resume at once.
  */
 const MANY_HUNG_STEPS = 32;
 
@@ -70,8 +70,8 @@ export class Reads {
   }
 
   /**
-   * Returns the request's `Read`, and opens it on the first call. A request that starts again thus keeps its
-   * ticket.
+   * Returns the request's `Read`, and opens it on the first call. A handler starts its read again if the log
+   * has changed meanwhile, and then keeps its ticket.
    */
   of(ctx: Context): Read {
     ctx.state.read ??= this.open(ctx.res);
@@ -84,14 +84,20 @@ export class Reads {
  * everything when the response closes.
  */
 export class Read {
-  /** A tail sets this when it reaches the end of the log. */
+  /**
+   * A tail sets this when it first reaches the end of the log. Its chunks then have a higher memory limit, so
+   * that tails which never get through their backlog do not block it.
+   */
   hasCaughtUp = false;
   private ticket: number;
   /** The number of steps that have used the current ticket. */
   private steps = 0;
   /** The number of `MAX_READERS` slots that `admit` has taken. */
   private slots = 0;
-  /** The charges of the chunk that is being sent and of the chunk that was read ahead, in that order. */
+  /**
+   * A *charge* counts the bytes of one chunk as held for a client. These are the charges of the chunk that is
+   * being sent and of the chunk that was read ahead, in that order.
+   */
   private readonly charges: Charge[] = [];
   /** Rejects the current wait. It is null while the read does not wait. */
   private cancel: (() => void) | null = null;

@@ -52,6 +52,7 @@ export interface Salvage {
   readonly folder: string;
   /** The id that the store keeps when it installs a snapshot. It is absent for an older release's repair. */
   readonly storeId?: string;
+  /** The log's name, its identity and the hard state, which outlast the removal of the old store's files. */
   readonly kept: Belongings;
 }
 
@@ -94,6 +95,7 @@ export async function install(
     return false;
   await writeSalvage(location, { ...salvage, phase: 'copying' });
   await removeStore(location);
+  // The folder exists only if an older release began this installation, and moved the old files there.
   await removeFolder(locationOf(location, salvage.folder));
   const outline = new LogOutline();
   outline.restore((await unpackSnapshot(location, storeId)).outline);
@@ -102,6 +104,7 @@ export async function install(
     await createStore(location, { logName: location.logName, storeId }),
     NO_HARD_STATE,
   );
+  // The node may have followed a later branch than the snapshot's records show, and must not forget it.
   const identity = longerOf(identityOfRecords(outline), kept.log);
   await files.save({ ...(kept.promised ?? NO_HARD_STATE), identity, commit: outline.lastIndex });
   return true;
