@@ -67,6 +67,7 @@ async function writeConcern(stage: Stage): Promise<void> {
 async function retry(stage: Stage): Promise<void> {
   const request = { message: 'Msg1', id: 'first', w: 2 };
   await stage.inject(S1, { failRate: 1 });
+  // `expectAcks` checks for at least these nodes, so the second ack may come from either secondary.
   await stage.expectAcks(stage.post(request), [MASTER]);
   await stage.awaitLogs([S1, 'replication.redelivered', { seq: 1 }], [S1, 'replication.duplicate', { seq: 1 }]);
   await stage.inject(S1, { failRate: 0 });

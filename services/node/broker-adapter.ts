@@ -238,6 +238,8 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
 
   protected receive(queue: string, delivery: ConsumeMessage): void {
     const { type, correlationId } = delivery.properties;
+    // A probe is an empty test message, and does not end a silence. Only the probe that `findUnlinkedBroker`
+    // sends to this node's own queue is awaited here.
     if (type === PROBE_TYPE) return correlationId === SELF_PROBE ? this.onProbe() : undefined;
     this.heardAtMs = performance.now();
     this.silentBrokers = 0;

@@ -115,6 +115,7 @@ async function walkFiles(location: StoreLocation, sizes: ScanParams['sizes'], op
     },
     onFault(fault) {
       damage(fault);
+      // The result false ends the scan.
       return false;
     },
     async onChunk() {

@@ -51,6 +51,7 @@ Examples:
     }
     return EXIT.done;
   },
+  // The shell offers this word as a completion of the first operand.
   ['off'],
 );
 

@@ -100,10 +100,16 @@ export class FilteredRead {
     return { ...spec, query: { ...spec.query, ...filterQuery(this.options), ...paging } };
   }
 
+  /**
+   * Returns the exchange for the page after this one, which only a node that holds this page's token can
+   * serve.
+   */
   private resuming({ token, next }: Page): Exchange {
     const exchange = this.source.exchangeHolding(token);
     return (spec, attempt) =>
       exchange(spec, attempt).catch((error: unknown) => {
+        // A timeout means that the node has not caught up in time. It becomes an `UnreachableError`, so that
+        // the page is retried.
         if (!(error instanceof TimeoutError)) throw error;
         const message = `the read cannot resume at entry ${next}: ${error.message}`;
         throw new UnreachableError(message, false, { cause: error });
@@ -129,6 +135,7 @@ export class FilteredRead {
     // unless the trim has removed only positions and fences that the filter omits anyway.
     const isTrimmed = first > window.first && this.options.stream === undefined;
     const hasEndedEarly = isTrimmed && next === 0 && this.page?.next !== window.first;
+    // A descending read scans its highest seq first, so it keeps the token of its first page.
     yield { entries, window, next: hasEndedEarly ? window.first : next, token: this.page?.token ?? token };
   }
 

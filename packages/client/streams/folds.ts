@@ -69,7 +69,11 @@ interface MasterEnd {
 export interface News {
   /** Whether the read has found further entries. */
   readonly hasChanged: boolean;
-  /** Whether the plain read may have missed an entry that was acknowledged before that read. */
+  /**
+   * Whether the plain read may have missed an entry that was acknowledged before that read. A version
+   * conflict may then be due to the stale read instead of a rival writer, so the update does not count it as
+   * a failed attempt.
+   */
   readonly wasStale: boolean;
 }
 
@@ -153,6 +157,8 @@ export class Folds<State> {
    */
   private async readTogether(source: PageParams['source'], onEntry?: OnEntry): Promise<boolean> {
     const { all } = this;
+    // A request may take only the first few of `starts`, and its tokens apply to all its streams. So only the
+    // first start carries `held`, the token of the earlier reads.
     let held = this.token;
     for (let done = 0, params: PageParams = { source }; done < all.length; ) {
       const starts = all.slice(done).map((fold, nth): StreamStart => {
@@ -177,6 +183,9 @@ export class Folds<State> {
       for (const page of pages) this.hold(page?.token ?? null);
       for (const page of pages) {
         const fold = all[done++] as Fold<State>;
+        // A null page means that the response lacks a valid page for this stream. A lower version means that
+        // the fold is ahead of this node's commit, for example because of its snapshot. The linearizable read
+        // that follows fails if the log really is behind the fold.
         if (page === null || page.version < fold.version) return false;
         fold.isUnproven = false;
         fold.token = page.token ?? fold.token;
@@ -192,6 +201,8 @@ export class Folds<State> {
           await this.foldIn(fold, entries, onEntry);
           hasProgressed = entries.length > 0;
         }
+        // The ordinary read may see a newer commit, so it must stop at the stream's last entry as of the
+        // commit `at`. The page's token names that entry.
         if (fold.version < page.version)
           await this.readStream(fold, page.token === null ? at : seqOf(page.token), onEntry);
       }

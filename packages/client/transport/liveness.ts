@@ -1,7 +1,12 @@
 /**
  * Watches a client's waiting requests and its *searches* for the best node for a read, and carries out what
  * failover.ts decides for them. The policy runs on one shared timer, and again whenever one of its probes
- * ends. nodes.ts defines the terms.
+ * ends.
+ *
+ * A frozen node closes no connection, so a request to it just stays silent. The policy may then probe
+ * addresses, send a *copy* of the request (a hedge), or end the request's attempt with an error. A
+ * `MovedError` *moves* the request: its next attempt starts at once, usually at a better node. `Cluster`
+ * holds what the client knows about each address. nodes.ts defines further terms.
  *
  * While nothing waits, no timer runs and the probes are aborted, so an idle client lets its process exit.
  * Only `probeBypassedMaster` may delay the exit, by up to `PROBE_MS_MAX`.
@@ -25,7 +30,11 @@ const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis
  */
 const CONNECTIONS_MAX = IS_SERVER ? Number.POSITIVE_INFINITY : 6;
 
-/** A request or a search, with the functions that carry out a `Decision` about it. */
+/**
+ * A request or a search, with the functions that carry out a `Decision` about it. Only a request has
+ * `baseUrl`, its address, and `needs`, the kind of node that can serve it. `end` gets an error for a request,
+ * and null for a search.
+ */
 type Watched = (Waiting | RunningSearch) & {
   end(error: RlogError | null): void;
   sendCopy?(baseUrl: string): void;
@@ -47,6 +56,8 @@ export class Liveness {
    * @returns a function that ends the watch
    */
   watch(watched: Watched): () => void {
+    // The delays are the estimated response times of the addresses. They are forgotten if none has been
+    // measured for a while.
     this.cluster.expireDelays(watched.since);
     if (this.watched.add(watched).size === 1) this.schedule(PROMPT_RESPONSE_MS_MAX);
     // An address at which a caller has given up is probed at once. Otherwise, callers whose deadlines are
@@ -104,6 +115,8 @@ export class Liveness {
   private readonly applyPolicy = (): void => {
     const all = [...this.watched];
     const now = this.clock.now();
+    // The second argument says whether a connection is free for probes. Time without a free connection does
+    // not count as an address's silence.
     this.cluster.countSilences(now, all.length < CONNECTIONS_MAX);
     const decisions = decide(this.cluster, all, { now, connectionsMax: CONNECTIONS_MAX });
     let waitMs = PROMPT_RESPONSE_MS_MAX;
@@ -111,6 +124,8 @@ export class Liveness {
       const { copyTo, isBlindCopy, withdrawsCopy, probes = [], end, nextAt = now + waitMs } = decisions[at] ?? {};
       if (copyTo !== undefined) watched.sendCopy?.(copyTo);
       if (withdrawsCopy) watched.withdrawCopy?.();
+      // A *blind* copy is sent although no probe has shown that it would be served sooner. The policy spaces
+      // out such copies by the time of the last one.
       if (isBlindCopy) this.cluster.blindCopyAt = now;
       for (const probe of probes) this.prober.ask(probe, this.applyPolicy);
       waitMs = Math.min(waitMs, nextAt - now);

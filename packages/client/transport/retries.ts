@@ -6,6 +6,9 @@
  * failover can take, and after that it backs off exponentially. A node's `Retry-After` replaces the backoff.
  * Progress ends the series.
  *
+ * A *silence* (`SilenceError`) means that an address has answered neither the request nor a probe. It counts
+ * against the budget from the time at which it began, not from the time at which it was reported.
+ *
  * A *denial* is a 401 response. Denials have their own, shorter rules, because a token is either wrong or
  * being rotated.
  */
@@ -130,6 +133,7 @@ export class Retries {
    * @param error the error as the attempt threw it, before `Call.errorFor` has changed it
    */
   afterFailure(error: RlogError): number | null {
+    // The client itself has abandoned this attempt, usually for a better node. That is not a failure.
     if (error instanceof MovedError) return 0;
     const now = this.clock.now();
     if (isDenial(error)) return this.afterDenial(error, now);
@@ -139,6 +143,8 @@ export class Retries {
     const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
     if (isDown && !this.token?.wasAccepted && this.denial !== null) return this.afterDenial(this.denial.error, now);
     this.denial = null;
+    // `stored` is false if the request was not served at all, as after a refused connection. Any other
+    // `UnreachableError` counts as a lost connection.
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     const failedAt = error instanceof SilenceError ? Math.max(error.silentSince, this.calledAt) : now;
     const gapMsMax = wasConnected ? STABLE_CONNECTION_MS_MIN : Math.max(FAILURE_GAP_MS_MAX, this.budgetMs);

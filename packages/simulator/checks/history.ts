@@ -3,6 +3,7 @@
  * simulation and the chaos run. Every entry has a unique text, which identifies the append that it came from.
  * The first broken rule throws a `Violation` (README.md lists all rules):
  *
+ * - S2: The seqs of the final log have no gaps.
  * - S4: An append that a majority acknowledged is in the final log, at the acknowledged seq. In a run with
  *   only one master and no lost store, this holds for any `w`.
  * - S5: One id and text make one entry, and all acknowledgements name the same seq. A second entry is allowed

@@ -87,8 +87,8 @@ export class SecondaryBroker {
       ...host,
       delivery: (name, delivery) => this.takeAnswer(name, delivery),
     });
-    // If the node may open only one connection, the backlog link opens none and *borrows* the control
-    // connection.
+    // The `anchor` makes the backlog link connect to the same broker as the control connection. If the node
+    // may open only one connection, the backlog link opens none and *borrows* the control connection.
     this.backlog = new AmqpLink<void>(
       { ...options, anchor: this.control, connections: options.connections === 1 ? 0 : 1, purpose: 'consume' },
       {
@@ -96,6 +96,8 @@ export class SecondaryBroker {
         setUp: async () => undefined,
         up: (_, session) => {
           this.entries.attach(session);
+          // The answer queue exists to keep fetched records off the control connection, so it is of no use on
+          // a borrowed connection. Without that queue, the records arrive in the inbox.
           if (!this.backlog.isBorrowing) this.answers.attach(session);
         },
         down: () => this.entries.detach(),
@@ -221,6 +223,7 @@ export class SecondaryBroker {
 
   private takeEntries(delivery: ConsumeMessage, handle: DeliveryHandle): void {
     const { topology, node, tracing } = this.options;
+    // A probe is an empty message whose sender only tests whether this queue is alive (shared/amqp/probe.ts).
     if (delivery.properties.type === PROBE_TYPE) return handle.settle();
     if (delivery.fields.redelivered) this.redelivered += 1;
     const read = readWire(topology.entriesQueue(node), delivery);

@@ -20,6 +20,7 @@ export type Pin = () => boolean;
 export function pinHistory(reader: EntryLookups, seq: number): Pin {
   const here = reader.position();
   const token = tokenAt(Math.min(seq, here.head), here, reader.outline);
+  // The token is null if the node is blank or has no entry with that seq, so there is nothing to pin.
   return () => token === null || presenceOf(token, reader.position(), reader.outline, null) === 'held';
 }
 

@@ -20,7 +20,9 @@ export interface SourceFacts {
 
 /**
  * Returns the effect that answers the fetch. Returns no effect if the fetch is meant for another node, or if
- * this node is suspect or its log does not include the record.
+ * this node is suspect or its log does not include the wanted record. That record is the first that the fetch
+ * asks for, and `expects` identifies it.
+ * @param to the fetch's AMQP reply queue, or null if it has none
  */
 export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts: SourceFacts): FetchEffect[] {
   const { outline, baseIndex } = facts;
@@ -29,6 +31,8 @@ export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts
   if (facts.isSuspect || isForeign(log, outline.identity) || !outline.has(endOf(wanted))) return [];
   const sender = { epoch, reign, log };
   if (from <= baseIndex) return [{ do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex } }];
+  // Both logs have the wanted record, so they also agree on the record before it. The asker's description of
+  // that previous record can therefore be repeated without a check.
   const previous = { prevIndex: from - 1, prevEpoch: fetch.lastEpoch, prevReign: fetch.lastReign };
   const header = {
     type: 'entries',
@@ -37,8 +41,10 @@ export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts
     commit: 0,
     ...(fetch.probe && { probed: facts.node }),
   } as const;
-  // A probe asks for an answer without records. Any other answer stops at the end of the wanted record's
-  // epoch, because the two logs may diverge after it.
+  // A probe asks for an answer without records, in which `probed` tells the asker that this node has the
+  // record. Any other answer stops at the end of the wanted record's epoch, because the two logs may diverge
+  // after it.
   const lastIndex = fetch.probe ? from - 1 : outline.endOfEpoch(wanted.lastEpoch).index;
+  // `answerTo` is the asker's separate queue for records, in which they delay no other message.
   return [{ do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum }];
 }

@@ -2,6 +2,10 @@
  * Defines the scene of figure 8 in the Raft paper (§5.4.2). An entry of a former epoch can be on a majority
  * of the nodes and still be replaced, so it does not count as committed.
  *
+ * Each step performs its `acts`, and runs until `holds` finds its caption true and `forMs` has passed
+ * (scene.ts). The user can remove the commit rule that the scene teaches. A step's `without` then replaces
+ * its caption and check. A node's `emptyEpoch` is the newest epoch in its log if that epoch has no entry yet.
+ *
  * The figure's (a) to (d) begin at steps 2, 3, 4 and 7, counted from 1. node-1 and node-2 are the paper's S1
  * and S2, and node-3 is its S5. The captions do not assume that the reader knows the paper.
  */
@@ -45,6 +49,7 @@ function isOldOnMajority(seen: Seen): boolean {
   );
 }
 
+/** node-3 leads in epoch 4 and accepts appends (`closed` is null), and node-4 has truncated Old. */
 function isOldTruncated(seen: Seen): boolean {
   return (
     seen.view.master === 'node-3' &&

@@ -35,6 +35,7 @@ export class Promotions {
   caughtUpStore(node: string, commitIndex: number): string | null {
     const { table, outline } = this.parts;
     const store = table.tracker.storeOf(node);
+    // The store is '' if this master has never heard the member.
     if (store === '' || !table.isAlive(node)) return null;
     const needed = Math.min(commitIndex, Math.max(this.target.index, outline.newestConfiguration().index));
     return table.tracker.indexOf({ node, store }) >= needed ? store : null;
@@ -72,6 +73,8 @@ export class Promotions {
     const voters = outline.committedVoters(commitIndex);
     return table.tracker.members.map((node) => {
       const store = table.tracker.storeOf(node);
+      // A member does not *agree* if its log differs from the master's or was rolled back. Its acks do not
+      // count then.
       const isUp = table.isAlive(node) && table.agrees(node);
       const isCaughtUp = this.caughtUpStore(node, commitIndex) !== null;
       // Until a member has reported its store, it is assumed to have the store with the vote.

@@ -1,8 +1,14 @@
 /**
  * Appends a leader's configuration changes, and takes the requests that cause them.
  *
- * members/configuration-change.ts decides which change is next, and each change waits until the previous one
- * is committed. Only a readmission (members/readmission.ts) does not wait.
+ * A request only edits the list of *wanted* members. members/configuration-change.ts decides which change
+ * towards that list is next. No change is made before the leadership is *open*, which normally means that its
+ * epoch record is committed. Each change also waits until the previous one is committed.
+ *
+ * Only a *readmission* (members/readmission.ts) does not wait for the previous change. An in-memory member
+ * that restarts has a new store, and so has lost its vote. If a majority restarts, no ordinary change can be
+ * committed. A readmission therefore gives the votes directly to the new stores. That is safe only if no
+ * standby was elected meanwhile, so the broker must first confirm that this master still holds the lock.
  */
 import type { MembersControl } from '#protocol/record';
 import { trace } from '#protocol/trace';
@@ -21,6 +27,8 @@ export class ConfChanges {
   request(change: ChangeMember, step: Step): void {
     const { request, type, node } = change;
     const reply = this.state.membership.want(change);
+    // A reply means that the request changes nothing. No commit will prove that this node still leads, so the
+    // reply normally waits for a read round.
     if (reply !== null) {
       const result = { do: 'reply', to: 'memberChange', request, reply } as const;
       return this.leadership.answerConfirmed({ result, since: step.now }, step.out);
@@ -28,6 +36,7 @@ export class ConfChanges {
     this.leadership.awaitChange(change, step.out);
     step.out.push(trace('warn', type === 'admit' ? 'member.admit-ordered' : 'member.remove-ordered', { peer: node }));
     this.proceed(step);
+    // `advance` answers the operator at once if the committed configuration already fulfils the request.
     this.leadership.advance(step.out);
   }
 
@@ -72,8 +81,8 @@ export class ConfChanges {
     const { open, commitIndex, canChangeConfiguration } = this.leadership;
     const { membership } = this.state;
     if (open) membership.promotions.target.sample(now, commitIndex);
-    // The learners stay as they are while a change is about to be committed, because that change may give the
-    // waiting members their votes.
+    // If the previous change is uncommitted and a majority of the voters is up, that change is about to be
+    // committed. It may give the waiting members their votes, so the learners stay as they are until then.
     if (!canChangeConfiguration && membership.hasMajority) return false;
     return membership.promotions.updateLearners(commitIndex);
   }
@@ -83,6 +92,8 @@ export class ConfChanges {
     const former = membership.members;
     this.leadership.appendConfiguration(configuration, out);
     membership.followConfiguration();
+    // A write concern such as `majority` depends on the number of nodes, so a waiting append may now have
+    // enough acks.
     this.leadership.clients.recount();
     this.leadership.clients.release(out);
     // Without the lock, there is no broker session on which to declare a queue. The next session declares all

@@ -16,7 +16,8 @@
  *
  * A truncation takes effect in memory at once. On disk, the runs are shortened before the log is truncated. A
  * crash in between leaves runs that end too early, which the next open completes from the log. In the
- * opposite order, a run could answer for records that have been replaced.
+ * opposite order, a run could answer for records that have been replaced. A run thus has two ends: lookups
+ * see it up to `visibleTo`, and its file name says that it reaches `savedTo`.
  *
  * Flushes, merges and renames run one at a time in a queue. Lookups and `add` never wait for that queue.
  *
@@ -321,6 +322,8 @@ export class KeyIndex {
         // A large atomic append may just have become durable. Acknowledging it and sorting its postings in
         // the same turn would block the event loop for too long.
         if (this.memtable.count > LARGE_FLUSH) await nextTurn();
+        // `indexOf(n)` is the record index of the memtable's nth posting, or infinity if it has fewer
+        // postings.
         const oldestIndex = this.memtable.indexOf(1);
         if (oldestIndex > stableIndex()) return;
         await this.flush(stableIndex());
@@ -460,6 +463,7 @@ export class KeyIndex {
     const { runs } = this;
     const beginsMerge = ({ trailer: { level } }: SortedRun, at: number) => {
       const inputs = runs.slice(at, at + MERGE_RUNS).filter((run) => run.trailer.level === level && !run.isLossy);
+      // The trailer is at the end of a run's file, so its offset is about the size of the file.
       const bytes = inputs.reduce((sum, { trailerOffset }) => sum + trailerOffset, 0);
       return level < levelEnd && inputs.length === MERGE_RUNS && this.mayMerge(level, bytes);
     };

@@ -21,6 +21,10 @@ interface AppendingParts extends StoreParts {
 }
 
 export class Appending {
+  /**
+   * Adds the appended records to the indexes. It spreads a large append over several turns of the event loop,
+   * and the write of those records waits for it.
+   */
   readonly backlog: IndexBacklog;
 
   constructor(
@@ -30,8 +34,13 @@ export class Appending {
     this.backlog = new IndexBacklog(parts.indexes);
   }
 
+  /**
+   * Appends the records, and resolves when they are durable.
+   * @param mayUseReserve whether the entries may use the free space that the store otherwise keeps in reserve
+   */
   async append(records: readonly LogRecord[], mayUseReserve = false): Promise<void> {
     this.changes.checkWritable();
+    // This adds the records to the outline, and throws if one of them does not follow its predecessor.
     const kinds = takeRecords(this.parts.outline, records);
     this.parts.cache.add(records);
     const indexed = this.backlog.add(records, kinds);
@@ -75,6 +84,8 @@ export class Appending {
   makeCheckpoint(): Checkpoint | null {
     const { log, indexes } = this.parts;
     const { covered, lastIndex } = log;
+    // `covered` describes the segments. `stableIndex` is the last durable index that no queued truncation
+    // will remove.
     if (covered === null || Math.min(this.parts.writer.stableIndex, indexes.completeTo) < lastIndex) return null;
     const { files, outline } = this.parts;
     return {
