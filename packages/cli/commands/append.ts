@@ -88,6 +88,7 @@ async function appendOne(
     // can show that this run has stored nothing.
     if (id !== null) await log.call('GET', '/livez', undefined, { signal });
     isSent = true;
+    // If the append takes unusually long, `Waits` tells the user what it is waiting for.
     return new Waits(context).explained(log.append(message, { ...options, ...given({ id }), signal }), given({ id }));
   };
   try {

@@ -123,6 +123,7 @@ Examples:
     const isErasing = list !== null || streams !== null;
     if (sameLog && isErasing)
       throw new WrongUse('--same-log cannot erase: a member that returns would still serve the entries');
+    // Standard input can be read only once, so at most one of the files may be `-`.
     checkReadOnce([...paths, list ?? '']);
     // This module loads the store and its logger, so it is loaded only when the command runs.
     const { restore } = require('../backup/restore') as typeof import('../backup/restore');
@@ -132,6 +133,8 @@ Examples:
         restore({ files, directory, node, logName: name, until, sameLog, list, streams }, host),
       ),
     );
+    // `omitted` counts the entries that were left out so as not to split an atomic append. `deviations` holds
+    // the other ways in which the result differs from the request, such as entries that the backup lacks.
     const { log, logName, first, last, omitted, deviations, formerMembers, erased, source } = restored;
     const steps = erased === undefined ? [] : eraseSteps(restored, source.logName, node);
     const backup = { node: source.node, madeAt: source.madeAt, seq: source.last.seq };

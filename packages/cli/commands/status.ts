@@ -63,6 +63,9 @@ async function show(nodes: readonly SeenNode[], { host, output }: Context): Prom
     if (note !== null) host.printToStderr(`rlog: ${note}`);
 }
 
+/**
+ * Returns the state of a node without a health. `denial` is set if the node runs but has refused the token.
+ */
 function absenceOf(denial: SeenNode['denial']): string {
   return denial === undefined ? 'unreachable' : 'refused';
 }

@@ -29,6 +29,7 @@ export function transportOf(given?: typeof fetch): Transport {
   // Without `no-store`, Next.js would answer from its cache.
   const byFetch: Transport = (url, request) =>
     (given ?? fetch)(url, { ...draining(url, request), cache: 'no-store' } as RequestInit);
+  // A runtime without Node's built-in modules, such as a browser, has only `fetch`.
   if (given !== undefined || builtin('timers') === undefined) return byFetch;
   const byNode = nodeTransport();
   return (url, request) => {
@@ -42,6 +43,8 @@ export function transportOf(given?: typeof fetch): Transport {
     if (through !== 'default') return through(url, draining(url, request));
     return byNode(url, request).catch(async (error: unknown) => {
       const { isUnsent, reason } = networkFailureOf(error);
+      // A request that may have been sent must not be repeated here. A refused connection points to a node
+      // that is down, and not to a missing certificate or lookup.
       if (!isUnsent || reason === 'ECONNREFUSED') throw error;
       // The application may have built an instance of Node's own Agent class with a certificate authority or
       // a DNS lookup, which the client cannot detect. If `fetch` connects where node:http could not, later
@@ -60,6 +63,7 @@ export function transportOf(given?: typeof fetch): Transport {
  */
 function drainer(): (url: string, request: TransportRequest) => TransportRequest {
   const drainEnds = new Map<string, number>();
+  // `isAlone` asks for a connection of the request's own. It is dropped, because only node:http supports it.
   return (url, { isFresh, isAlone: _, ...request }) => {
     if (!isFresh && drainEnds.size === 0) return request;
     const host = url.split('/', 3).join();

@@ -49,7 +49,11 @@ export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings
   readonly members: () => readonly string[];
   /** The control connection of a promotable node, or undefined if the node's role is fixed. */
   readonly control?: PromotableLink | undefined;
-  /** Returns true if this master holds a log. Until then, it must not declare the entries exchange. */
+  /**
+   * Returns true if this master holds a log durably. Until then, it must not declare the entries exchange.
+   * That exchange tells later masters that a log exists, so after a crash the broker could remember a log
+   * that no node has.
+   */
   readonly holdsLog: () => boolean;
   /**
    * Returns true while this master can work without hearing other nodes. A node that hears nobody normally
@@ -118,10 +122,15 @@ const YIELD_TO_OTHERS_MS = 10_000;
 const LOCK_ANSWER_MS = 3000;
 
 export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, MasterBrokerEvents> {
+  /** The standby masters that answer this master's announcements. */
   readonly standbys: HeardStandbys;
-  /** Warns if a majority of the nodes has the same home broker. */
+  /** Warns if a majority of the nodes prefers the same broker, whose loss would interrupt appends. */
   private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
+  /**
+   * Receives the leader's announcements while another process has the lock. Only a master with a fixed role
+   * uses it, because a promotable node hears them on its control connection.
+   */
   private readonly standbyListener: StandbyListener;
   /** The queue in which a promotable master receives the records that it has fetched for a repair. */
   private readonly answers: AnswerQueue;
@@ -177,6 +186,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
         this.homes.record(delivery);
         events.message(message, replyToOf(delivery), sentAtOf(delivery), false);
       },
+      // The presence of `leads` tells the control connection that this node has the master's role.
       leads: { worksAlone: () => this.worksAlone(), headersOf: (message) => this.headersOf(message) },
     });
     super.start();
@@ -244,6 +254,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     if (!session.isOpen) throw notUp();
     const body = bodyOf(message);
     const { limit } = this.sizes;
+    // `limit` is what this node has learnt about the broker's `max_message_size`. If that does not decide
+    // whether the batch fits, a trial message finds out.
     if (!limit.isKnown(body.length)) await this.sizes.learn(body.length);
     if (body.length > limit.bytesMax) {
       // The caller retries with fewer records. A single record cannot be split, so it is reported.
@@ -336,6 +348,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     const { session } = this.active;
     const finished = new AbortController();
     const overdue = pause(LOCK_ANSWER_MS, finished.signal).then(() => false);
+    // The queue is exclusive, so the check fails if another connection owns it or if it is gone.
     const answer = session
       .onThrowAwayChannel('lock', (channel) => channel.checkQueue(this.ownQueue))
       .then(
@@ -363,6 +376,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
 
   protected override async setUp(session: AmqpSession): Promise<Ready> {
     const isSeparateFromControl = this.options.control !== undefined && !this.link.isBorrowing;
+    // Fetched records need no lock, so their path is set up before the wait for it. The *outbox* is the
+    // channel on which `post` sends.
     if (isSeparateFromControl) {
       await this.outbox.attach(session, 'answers');
       this.recordsSession = session;
@@ -385,6 +400,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       noteWaiting: (oldest, how) => renewal.noteWaiting(oldest, how),
       noteRefused: (batch) => renewal.noteRefused(batch),
     });
+    // A master with a fixed role has no control connection, so its announcements use this session.
     if (this.options.control === undefined) await this.outbox.attach(session, 'control');
     await this.consumeOwnQueue(session, 'replies');
     return { freshBroker, publisher };
@@ -399,6 +415,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   private async acquireLock(session: AmqpSession): Promise<void> {
+    // After `yieldLock`, this waits while the lock is left to other processes.
     await this.rest(session);
     const { repliesQueue } = this.options.topology;
     const retriable = (error: AmqpError) => error.code === 'locked';

@@ -22,12 +22,16 @@ export function addHistoryRoute(
     const seq = seqParameter(ctx.params.seq);
     const query = parseQuery(HOLDS_QUERY, ctx.query);
     if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
+    // A failover can give the seq to another entry. So `holds` may name the positions that the client relies
+    // on, and this call throws if the log lacks one of them.
     const isStillHeld = await requireHeld(ctx, master, query.data.holds, seq);
     const position = reader.position();
+    // A read returns its first entry even if that entry exceeds `maxBytes`.
     const [entry] = seq < 1 || seq > position.head ? [] : await reader.read({ from: seq, to: seq, maxBytes: 1 });
     // The log was truncated during the read, so the request starts over.
     if (!isStillHeld()) return send(ctx);
     if (entry === undefined) throw noSuchEntry(seq, position);
+    // This throws if the caller's grant does not cover the entry's stream.
     permitEntry(ctx, entry);
     setPosition(ctx, position);
     const timeline = history(seq);

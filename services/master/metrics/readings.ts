@@ -22,7 +22,10 @@ interface MetricSources {
   readonly fetches: number;
   /** The number of appends from the AMQP queue that were rejected. The default is 0. */
   readonly rejected?: number;
-  /** The retention policy. It is absent or null if the log is trimmed only on request. */
+  /**
+   * The retention policy, whose warnings name the wrong clocks and timestamps that can delay a trim by age.
+   * It is absent or null if the log is trimmed only on request.
+   */
   readonly retention?: { readonly warnings: readonly string[] } | null;
   /**
    * The time at which the oldest waiting request arrived, on the clock of `now`. It is absent if no request
@@ -91,8 +94,9 @@ const STATUSES = ['Unknown', 'Healthy', 'Suspected', 'Unhealthy', 'Foreign', 'Di
 type Status = (typeof STATUSES)[number];
 
 /**
- * Returns a series for each node and status, with the value 1 for the node's current status. A foreign node
- * is included even if it is no member, because it may hold entries that this log lacks.
+ * Returns a series for each node and status, with the value 1 for the node's current status. `Differs` means
+ * that a member's entries diverge from this log's. A foreign node is included even if it is no member,
+ * because it may hold entries that this log lacks.
  */
 function statuses(
   members: readonly MemberHealth[],
@@ -113,6 +117,7 @@ function exposureReadings(
   if (exposure === null) return { rlog_exposed_entries: [], rlog_exposed_seconds: null };
   const { masterOnly, belowMajority, oldestMs } = exposure;
   return {
+    // Each series counts the entries that are known to be on fewer nodes than its label `below` says.
     rlog_exposed_entries: [
       { labels: { below: '2' }, value: masterOnly },
       { labels: { below: 'majority' }, value: belowMajority },

@@ -30,8 +30,11 @@ export function historyRefusal({ holds, order }: Append, master: Leader, now: nu
   const entry = `entry ${missing.seq} of epoch ${missing.epoch}`;
   if (isAhead(missing, master.outline.identity, master.epoch.epoch)) {
     const detail = `This master is behind ${entry}, which the producer has seen.`;
+    // A newer master may exist, and may have stored an earlier attempt of this append.
     return { ...refused('recovering', detail, master.situation(now)), stored: 'unknown' };
   }
+  // A lost `follows` is reported as `predecessor-lost`. So is a lost token of a fail-stop request, which asks
+  // that nothing be appended after a missing entry (docs/writing-a-client.md).
   const breaksProducerOrder = missingToken === undefined || order?.isFailStop === true;
   const problem = breaksProducerOrder ? 'predecessor-lost' : 'other-history';
   const detail = `The ${entry} is not in this log: a failover or a restore dropped it, or it belongs to another log.`;
@@ -40,6 +43,7 @@ export function historyRefusal({ holds, order }: Append, master: Leader, now: nu
 
 function isHeld(position: Position, outline: OutlineView): boolean {
   if (!isForeign(position.log ?? null, outline.identity)) return isInOutline(position, outline);
+  // The entry of a foreign log can be here only if an erasure has made this log from that log.
   return presenceOfForeign(position, { head: outline.lastSeq, logHead: outline.lastSeq }, outline) === 'held';
 }
 

@@ -58,10 +58,18 @@ export class Standby implements Phase {
     }
   }
 
+  /**
+   * Whether an operator may force the log. A conflicting store prevents a campaign, so a force is allowed.
+   */
   get canForce(): boolean {
     return this.conflicting !== null;
   }
 
+  /**
+   * Returns a constant, because a standby makes no progress. A master whose progress stays the same for long
+   * releases the lock (election/lock-yield.ts). Returns null, which prevents that, while an operator is
+   * forcing the log at this node.
+   */
   progress(now: number): number | null {
     return this.raft.state.force.keepsLock(now) ? null : 0;
   }
@@ -73,6 +81,8 @@ export class Standby implements Phase {
   waitingFor(): string {
     const { broker, hasPreVotes, settings } = this.raft.state;
     if (!broker.hasLock) return broker.connected ? 'the lock of this log' : 'the broker';
+    // `hasPreVotes` means that the nodes are promotable, and can elect a master without waiting for the lock.
+    // Another master may then lead although this node has the lock.
     if (!hasPreVotes || !this.raft.needsLock) return 'its next election';
     const timeoutMs = electionTimeoutMs(settings);
     return `its next election, after listening for another master for up to ${timeoutMs} ms (ELECTION_TIMEOUT_MS)`;
@@ -87,6 +97,8 @@ export class Standby implements Phase {
     const { listening } = this.raft.state;
     if (conflicting === null) return null;
     const heard = listening.heard.all(now).find(({ node }) => node === conflicting.node);
+    // A node that has not been heard may be up, until this node has listened long enough to hear every
+    // running node. A node that is heard with another store no longer conflicts.
     const isUp = heard === undefined ? !listening.isComplete(now) : sameVoter(heard, conflicting);
     return isUp ? conflicting.node : null;
   }
@@ -109,6 +121,8 @@ export class Standby implements Phase {
     if (!log.isIdle) return log.flush(step.out);
     if (this.contradictedBy(step.now) !== null) return;
     this.conflicting = null;
+    // An outsider must not lead: an operator has removed it, or it has a fixed role in a log that promotable
+    // nodes run.
     if (membership.isOutsider) return raft.releaseLock(step);
     const epoch = this.nextEpoch(step.now);
     const { identity } = hardState;

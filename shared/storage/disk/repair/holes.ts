@@ -32,6 +32,11 @@ import type { StoreParts } from '../store-parts';
  */
 export const REREADS_MAX = 8;
 
+/**
+ * A hole. It lies between two positions of its segment: `before` is the end of the record before the hole,
+ * and `after` is the end of the hole's last record. So it covers the indexes `before.index + 1` to
+ * `after.index`.
+ */
 export interface OpenHole extends DamagedRange {
   readonly segment: Segment;
   /** The records that have arrived from other nodes so far, and the point in the log that they follow. */
@@ -108,6 +113,7 @@ export class Holes {
     const last = holes.at(-1)?.after.index ?? 0;
     if (first === undefined) return [];
     const more = holes.length > 1 ? ` and further records up to entry ${outline.seqAt(last)}` : '';
+    // A force is suggested only if the records before the damage include a configuration.
     const canForce = outline.findConfiguration(first.before.index).members !== null;
     const force = canForce ? ', or give up the entries from the damage on (rlog force)' : '';
     const trim =
@@ -163,7 +169,10 @@ export class Holes {
       });
   }
 
-  /** Updates holes that a split has moved into a new segment, where their offsets are lower by `bytes`. */
+  /**
+   * Updates holes that a split has moved into a new segment, where their offsets are lower by `bytes`. A
+   * *split* divides a segment in two, so that its trimmed part can be dropped.
+   */
   move(holes: readonly OpenHole[], bytes: number): void {
     const moved = (position: ScanPosition): ScanPosition => ({ ...position, offset: position.offset - bytes });
     for (const hole of holes) {
@@ -189,7 +198,7 @@ export class Holes {
 
   /**
    * Waits briefly for the repair of the first hole among these records. Resolves with true if the read is
-   * worth repeating, because that hole is gone or has changed.
+   * worth repeating, because none of the records is in a hole any more, or that hole is gone or has changed.
    */
   async awaitRepair(indexes: readonly number[]): Promise<boolean> {
     const damagedIndex = indexes.find((index) => this.at(index) !== undefined);
@@ -321,9 +330,12 @@ export class Holes {
     const { log, openSegments, files, invalidateReads } = this.parts;
     const { generation } = segment;
     const reading = source.withSegment(segment, (file) => this.newIn(segment, file));
+    // An error of the read is held back, because it does not matter if the segment is gone or has changed.
     await Promise.allSettled([reading]);
     if ((await log.isGone(segment)) || segment.generation !== generation) return;
     const found = await reading;
+    // The read may have failed only because a read point was wrong, so the points are discarded even if no
+    // damage was found.
     this.forgetPoints(segment);
     invalidateReads();
     const { commit } = files.hardState;

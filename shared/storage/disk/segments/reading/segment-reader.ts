@@ -1,8 +1,12 @@
 /**
  * Reads consecutive records from segment files, and verifies everything that it returns.
  *
- * A read begins at a *read point*, a known frame position (format/read-points.ts). If possible it also ends
- * at one, so that the next sequential read has no frames to skip.
+ * A read begins at a *read point*: a known position between two frames, with the running CRC-32 of the log up
+ * to there (format/read-points.ts). If possible it also ends at one, so that the next sequential read has no
+ * frames to skip.
+ *
+ * A segment may lack read points, for example because the open has skipped the frames that a checkpoint
+ * covers. A record can then be *far* from any read point, and the file is searched for a nearer one first.
  */
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '#storage/disk/format/frame';
@@ -48,14 +52,17 @@ export class SegmentReader {
   }
 
   /**
-   * Tries to add a read point that is a little more than `bytes` before the end of the segment. The search
-   * covers the range from the read point `position` to the next one.
+   * Tries to add a read point that is a little more than `bytes` before the end of the segment. The store
+   * needs such a point to find the record from which the log has a given size. The search covers the range
+   * from the read point `position` to the next one.
    */
   async approachOffset(segment: Segment, position: ScanPosition, bytes: number): Promise<void> {
     const { generation } = segment;
     const span = segment.spanOf(position.index + 1);
     const offset = Math.max(position.offset, segment.end - bytes - AHEAD_BYTES);
     const [first] = await this.files.withSegment(segment, (file) => framesFrom(file, span, offset, span.end));
+    // The generation changes if the segment is cut short or its read points are discarded. A position that
+    // was found meanwhile may be invalid.
     if (first !== undefined && segment.generation === generation) segment.addPoint(first);
   }
 
