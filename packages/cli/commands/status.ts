@@ -64,7 +64,8 @@ async function show(nodes: readonly SeenNode[], { host, output }: Context): Prom
 }
 
 /**
- * Returns the state of a node without a health. `denial` is set if the node runs but has refused the token.
+ * Returns the state to show for a node whose health could not be fetched. `denial` is set if the node runs
+ * but has refused the token.
  */
 function absenceOf(denial: SeenNode['denial']): string {
   return denial === undefined ? 'unreachable' : 'refused';

@@ -117,7 +117,7 @@ function exposureReadings(
   if (exposure === null) return { rlog_exposed_entries: [], rlog_exposed_seconds: null };
   const { masterOnly, belowMajority, oldestMs } = exposure;
   return {
-    // Each series counts the entries that are known to be on fewer nodes than its label `below` says.
+    // Each series counts the entries that are not known to be on as many nodes as its label `below` says.
     rlog_exposed_entries: [
       { labels: { below: '2' }, value: masterOnly },
       { labels: { below: 'majority' }, value: belowMajority },
