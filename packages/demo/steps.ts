@@ -66,6 +66,8 @@ async function writeConcern(stage: Stage): Promise<void> {
 
 async function retry(stage: Stage): Promise<void> {
   const request = { message: 'Msg1', id: 'first', w: 2 };
+  // secondary-1 fails after it has stored each batch and before it acks, so the broker delivers the batch
+  // again.
   await stage.inject(S1, { failRate: 1 });
   // `expectAcks` checks for at least these nodes, so the second ack may come from either secondary.
   await stage.expectAcks(stage.post(request), [MASTER]);

@@ -6,7 +6,8 @@
  *
  * The entries exchange tells a blank master that a log already exists. A master without a log therefore
  * declares only the control exchange, through which the nodes find each other. A master with a log declares
- * the entries exchange last, after it has tried to declare each queue.
+ * the entries exchange after it has tried to declare each queue. If a first declaration is interrupted before
+ * that, the broker still knows of no log.
  *
  * A member's queue is deleted and declared again if it exists with other arguments (another QUEUE_MAX_BYTES
  * or type), or if it is a classic queue whose broker is down. The member then fetches what the queue held.

@@ -64,6 +64,8 @@ function checkLog(raft: Raft, message: MemberMessage, step: Step): boolean {
   // With in-memory stores, a restarted member has a new store. `readmission` gives such a member its vote
   // back.
   readmission.recordHeard(message, isLeader);
+  // `listening` collects the logs that the other nodes report. A candidate uses these reports to decide
+  // whether to bootstrap a log, or to adopt one.
   if (isRelated) listening.heard.record(step.now, message);
   if (!isRelated || (isLeader && extendsLog(log, identity))) {
     if (listening.foreigners.record(step.now, message))
@@ -155,8 +157,11 @@ function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): voi
   if (log === null || isForeign(log, identity)) return;
   const isLaterBranch = extendsLog(log, identity);
   const isLaterEpoch = log === identity && epoch > own;
-  // A candidate does not give way to a stalled leader of its own epoch, because that leader cannot commit.
+  // A leader announces `stalled` if it cannot commit, because it hears no majority or its disk finishes no
+  // write. A candidate does not give way to such a leader of its own epoch.
   const isLostElection = log === identity && epoch === own && !isLeader && stalled !== true;
+  // `stepDown` returns this node to the standby phase. `becomeFollower` also makes it change its role to
+  // secondary.
   if (isLaterEpoch || (isLaterBranch && isLeader)) raft.stepDown(epoch, step);
   if (isLaterBranch) raft.adoptLog(log, step);
   if (hasPreVotes && (isLaterBranch || isLaterEpoch || isLostElection)) raft.becomeFollower(epoch, step);
@@ -181,6 +186,9 @@ function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: 
 
 function fromCandidate(raft: Raft, { node, epoch, log }: MessageOf<'claim'>, step: Step): void {
   const { broker, self, hasPreVotes, hardState } = raft.state;
+  // A promotable leader that is locked out gives up its role once it has heard a rival. The taken lock alone
+  // proves no rival: its holder may be this node's former connection, which the broker does not yet know to
+  // be dead.
   if (broker.lockedOut) broker.recordRival();
   if (!hasPreVotes || log === null || log !== hardState.identity) return;
   const losesTie = epoch === raft.epoch.epoch && raft.phase.name === 'candidate' && node < self.node;

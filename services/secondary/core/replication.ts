@@ -71,7 +71,8 @@ export class Replication {
       if (appended) return;
     } else if (batch.epoch <= ballot.epoch) this.fence(now, out);
     const settled = deliveries.settleKnown(source, out);
-    // The batch may be a redelivery whose first ack was lost, so the ack is repeated.
+    // The batch may be a redelivery whose first ack was lost, so the ack is repeated. If a write is under
+    // way, `stored` acks when that write completes.
     if (settled && log.isIdle) this.ack(out);
   }
 
@@ -80,6 +81,8 @@ export class Replication {
     const { log, deliveries } = this.parts;
     if (log.recordStored(generation, checksum).length === 0) return;
     out.push({ do: 'visible' });
+    // Fault injection can simulate an error between the write and the ack. The delivery is then requeued, and
+    // this ack is left out.
     const hasInjectedError = deliveries.settleStored(log.durableIndex, random, out);
     if (!hasInjectedError) this.ack(out);
     this.becomeReady(out);
@@ -114,6 +117,7 @@ export class Replication {
     if (!ballot.isDurable || !ballot.follows(message)) return;
     // A log that differs is not truncated. The answer only narrows the search for the first differing entry.
     if (!integrity.agrees) return integrity.recordDiverged(now, message, out);
+    // A synced log is a prefix of the master's log, so it has nothing to truncate.
     if (this.view.matchesMaster) return;
     const truncation = log.truncateFor(message, { epoch: message.epoch }, out);
     if (truncation === null) return;
@@ -162,6 +166,7 @@ export class Replication {
     const isFollowing = session.connected && !session.lockedOut && master.isKnown && ballot.isDurable && !isRemoved;
     const isBehind = master.headIndex > log.outline.lastIndex && this.heldBackBatches === 0;
     const isIncomplete = !matchesMaster || !placement.buffer.isEmpty || isBehind;
+    // `session.paused` is an injected fault, during which the node takes no batches.
     const hasGap = isFollowing && !session.paused && integrity.agrees && isIncomplete;
     const opened = gap.observe(now, { hasGap, urgent: !matchesMaster });
     if (opened && matchesMaster) counters.gaps += 1;
@@ -180,6 +185,9 @@ export class Replication {
   becomeReady(out: SecondaryEffect[]): void {
     const { applied, matchesMaster } = this.view;
     const { log, master } = this.parts;
+    // The node has caught up once it holds the head that the master first announced after the node connected,
+    // or after a new epoch began. `reaches` returns true only in the call that first finds that, so
+    // `isReadyDue` remembers the result.
     if (matchesMaster && log.trimPoint.isSaved && master.reaches(applied, log.durableIndex)) this.isReadyDue = true;
     if (!this.isReadyDue || !this.view.ready) return;
     this.isReadyDue = false;

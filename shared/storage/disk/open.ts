@@ -181,6 +181,8 @@ async function recoverStore(
   const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
   // The scan cannot read the records in a hole, so it takes their control records from this saved copy.
   const controls = await readControls(options, storeId);
+  // An upper bound of the last index that the checkpoint file covers. A file that this open does not use may
+  // cover any index.
   let coveredIndex = Number.POSITIVE_INFINITY;
   const { segments, holes, tornBytes } = await recoverLog({
     ...{ fileSystem, directory, storeId, base, outline, controls },

@@ -52,6 +52,7 @@ export function planWithout(hole: Unrepaired, ordinary: ForcePlan): ForcePlan {
   // entries.
   const { canRun, undone } = hole.cut ?? { canRun: keptSeq > 0, undone: ['any later trim or change of members'] };
   const damage = `${node} cannot read ${seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`}.`;
+  // `trimBefore` is present if a trim before that seq would remove all holes of the node.
   const canTrim = trimBefore !== undefined && isLeading(ordinary);
   const trim = canTrim ? ` Or give up only the entries before ${trimBefore}: rlog trim ${trimBefore}.` : '';
   const alternatives = `To lose nothing, start a node that has a copy, or restore a backup.${trim}`;

@@ -69,6 +69,7 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       // So no old posting can ever point to a new record at the same index. A crash in between leaves the
       // longer log, which the next open indexes again.
       await checkpoints.dropAbove(index);
+      // The indexes were truncated in memory when the truncation was requested. This call makes that durable.
       await indexes.saveTruncation();
       // If the truncation finds damage, `watch` removes the checkpoint, so that the next open reads the whole
       // log.
