@@ -220,7 +220,8 @@ export class HttpServer {
       this.calls.delete(call as string);
       this.recordAnswered(socket);
     });
-    // A response has no socket while it is queued behind the response to an earlier pipelined request.
+    // A response has no socket while it is queued behind the response to an earlier pipelined request. If the
+    // connection is lost, Node emits no `close` for such a response, so `closeWithConnection` does that.
     if (response.socket === null) closeWithConnection(response);
   }
 

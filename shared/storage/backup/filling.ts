@@ -53,7 +53,10 @@ export class Filling implements RecordSink {
   private votedFor: string | null = null;
   /** The newest trim among the taken records or in the snapshot, or null if there is none. */
   trim: TrimControl | null = null;
-  /** A new log gets only the newest trim record, at its end. This flag says that `end` has to append it. */
+  /**
+   * A new log gets only the newest of the taken trim records, which supersedes the others. This flag says
+   * that a trim record was taken, so `end` has to append `trim` at the end of the log.
+   */
   private isTrimDue = false;
   private lastRecord: LogRecord | undefined;
   private writing: Promise<void> = Promise.resolve();
@@ -98,8 +101,9 @@ export class Filling implements RecordSink {
         { control: 'members', voters: [self], members: [] },
       ]);
     else if (lastEpoch <= epoch)
-      // The converted snapshot has only the epochs with entries. If the backup begins in an epoch that had no
-      // entry yet, that epoch has to be started here.
+      // `epoch` is a number of the former log, so the new log must be in `epoch + 1` before it takes the
+      // records. The converted snapshot has only the epochs with entries. If the backup begins in an epoch
+      // that had no entry yet, that epoch has to be started here.
       await this.append([
         controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
       ]);
@@ -116,9 +120,12 @@ export class Filling implements RecordSink {
   async truncateIncompleteUnit(): Promise<number> {
     const { store } = this;
     const { lastIndex, lastSeq } = store.opened;
+    // An entry's `part` is its place in an atomic append: the second of three entries has `[2, 3]`. Other
+    // records have no `part`.
     const [writtenCount, unitSize] = this.lastRecord?.part ?? [0, 0];
     if (writtenCount === unitSize) return 0;
     const kept = lastIndex - writtenCount;
+    // The atomic append began in the snapshot, which cannot be truncated.
     if (store.baseIndex > 0 && kept < store.baseIndex) {
       const unit = `the atomic append of entries ${lastSeq - writtenCount + 1} to ${lastSeq - writtenCount + unitSize}`;
       throw new RestoreRefused(`the restore would end inside ${unit}, and all earlier entries were trimmed`);
@@ -146,6 +153,9 @@ export class Filling implements RecordSink {
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
     const { store, trim } = this;
     if (idsFrom !== undefined) {
+      // The new trim record also covers the entries that the snapshot replaces. It keeps two facts of the
+      // former trim: the seq below which entries are purged, and the last trimmed seq that may have been a
+      // consumer's input.
       const first = Math.max(trim?.first ?? 1, store.opened.seqAt(store.baseIndex) + 1);
       const lastInput = lastInputIn(trim ?? undefined, first);
       await this.appendControls([trimControl({ first, idsFrom, purge: trim?.purge ?? 1, lastInput })]);

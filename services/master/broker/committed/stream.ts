@@ -184,8 +184,8 @@ export class CommittedStream implements SessionWork {
         throw new AmqpError('the end of the stream cannot be read', { code: 'timeout', blastRadius: 'channel' });
       await end.readAll();
       for (;;) {
-        // `end.tokens` are the resume tokens of the stream's last messages. `next` is null while they name a
-        // branch of the log that this node does not know yet.
+        // `end.tokens` are the resume tokens of the stream's last messages. `next` is null while this node
+        // cannot yet compare them with its log, for example because they name a branch that it does not know.
         const next = nextSeq(end.tokens, reader.position(), reader.outline);
         if (next !== null || !this.isCurrent(run)) return next ?? reader.position().first;
         this.noteTrouble('it ends with entries that are unknown to this node');

@@ -108,6 +108,9 @@ export class ReadRounds {
   /**
    * Starts a round for the announcement that is being sent. Returns its number, or null if no answers are
    * needed.
+   *
+   * @param needsAnswers true if the leader wants answers even without a read, because it has not heard from a
+   * majority for a while
    */
   nextRound(needsAnswers: boolean = false): number | null {
     if (this.isEmpty && !this.awaitsSuccessor && !needsAnswers) return null;

@@ -54,11 +54,14 @@ export class Safeguards {
     this.isQueued = false;
     if (uncached !== undefined) this.savedCount = (await readControls(uncached, files.storeId)).count;
     const { hardState, storeId } = files;
+    // Only committed records are saved, because they do not change. After a fatal write error, the indexes
+    // may no longer match the segments. `commit` is then 0, and nothing is saved.
     const commit = Math.min(hardState.commit, flushableIndex());
+    // The index of the last trimmed record, or 0 if nothing is trimmed.
     const trimmed = Math.min(trimmedIndexOf(outline, hardState), commit);
     const committedCount = outline.controlCountAt(commit);
-    // The counts start at record 1. The file is rewritten only for a committed control record that it lacks
-    // and that lies after the base.
+    // Each count is the number of control records from the log's first record on, including dropped ones. The
+    // file is therefore rewritten only if it lacks a committed control record that lies after the base.
     if (committedCount > Math.max(this.savedCount, outline.controlCountAt(log.base.index))) {
       await writeControls(location, controlsOf(storeId, outline, commit, log.base.index));
       this.savedCount = committedCount;
@@ -66,6 +69,8 @@ export class Safeguards {
     // `flushTo` takes only a committed index. It also rejects an index above `completeTo`, after which the
     // indexes lack some postings.
     const flushIndex = Math.min(Math.max(trimmed, damagedIndex()), commit, indexes.completeTo);
+    // The postings up to the base were flushed before their records were dropped. `flushableIndex` limits the
+    // further flushes that may become due during a long merge.
     if (flushIndex > log.base.index) await indexes.flushTo(flushIndex, flushableIndex);
   }
 }
