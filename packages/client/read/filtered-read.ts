@@ -133,6 +133,9 @@ export class FilteredRead {
     // If a trim has moved the log's start since the first page, a descending scan ends too early without an
     // error. So the read asks once more, for the original first seq. The node then refuses with `trimmed`,
     // unless the trim has removed only positions and fences that the filter omits anyway.
+    //
+    // A read of one stream needs no such request. The node knows whether that stream has lost entries, and
+    // refuses by itself when the scan reaches them.
     const isTrimmed = first > window.first && this.options.stream === undefined;
     const hasEndedEarly = isTrimmed && next === 0 && this.page?.next !== window.first;
     // A descending read scans its highest seq first, so it keeps the token of its first page.

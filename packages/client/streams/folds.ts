@@ -40,8 +40,9 @@ export interface Folding<State> {
   readonly streams: readonly string[];
   readonly snapshots: ReadonlyMap<string, Snapshot<State>>;
   /**
-   * Whether the caller has passed `start`. It works with snapshots then, and wants the states after the
-   * update.
+   * Whether the caller has passed the option `start`, which holds the snapshots. Such a caller wants the
+   * states after the update, so the appended entries are folded at once, and not when the states are first
+   * accessed.
    */
   readonly keepsStates: boolean;
   readonly initial: (stream: string) => Awaitable<State>;
@@ -82,7 +83,10 @@ export class Folds<State> {
   isConfirmed = false;
   /** Whether this update's entry has been found in the log, by its id. */
   hasOwnEntry = false;
-  /** Whether `evolve` is known to return promises. */
+  /**
+   * Whether `evolve` is known to return promises. If so, the appended entries are folded at once, and not
+   * when the states of the result are first accessed.
+   */
   isAsync: boolean;
   /** A resume token that covers everything that was folded, or null if no node has returned one. */
   token: string | null = null;

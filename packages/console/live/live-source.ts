@@ -52,6 +52,7 @@ const TOKEN_KEY = 'rlog.token';
  * Returns the `WhatIf` for an empty list of lost nodes. It follows from the view, so no request is needed.
  */
 function whatIfNothingIsLost(view: ClusterView | null): WhatIf {
+  // `closed` is the reason why appends are refused, or null if they are accepted.
   const isWell = view !== null && view.closed === null;
   const why = view?.closed?.detail ?? 'No node is lost.';
   return { canElect: isWell, canCommit: isWell, writable: isWell, atRisk: null, why };

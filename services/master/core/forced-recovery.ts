@@ -41,6 +41,8 @@ export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void
   if (begin === 'new') force.isNewLogForced = true;
   else {
     force.isBranchForced = true;
+    // The log records the time of a restore. Retention by age then counts from that time, and not from the
+    // older timestamps of the restored entries.
     force.restoredAt = isRestored(raft.state, step.now) ? at : null;
   }
   raft.step({ type: 'forced', begin }, step);
@@ -53,6 +55,8 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   const { heard, foreigners } = listening;
   const configuration = log.outline.newestConfiguration().members;
   const isLeader = raft.phase.name === 'leader';
+  // A node describes its log only in a vote. So a candidate waits a limited time for the votes of reachable
+  // nodes.
   const awaitsLogReport = raft.phase.name === 'candidate' && raft.phase.awaitsLogReport(now);
   const heardNodes = heard.all(now);
   const best = heard.best(now, identity);
@@ -69,12 +73,14 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   const facts = {
     self: self.node,
     isStuck: raft.phase.canForce,
+    // The node whose log is ahead but lacks entries that are committed here, if any.
     contradictedBy: raft.contradictedBy(now),
     isLockedOut: raft.isLockedOut,
     isLeader,
     hasListened: listening.isComplete(now) && !awaitsLogReport,
     isBlocked: broker.blocked,
     identity,
+    // The identity of the best log, or of a later branch of it that some node has followed.
     continued: heard.toForce(now, identity),
     own: log.outline.last,
     ownFirst: log.firstSeq,
@@ -83,6 +89,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     hasConfiguration: configuration !== null,
     heard: heardNodes,
     best,
+    // Whether several logs or branches could be continued, so that the operator must choose.
     isAmbiguous: heard.isAmbiguous(now, identity),
     foreign: foreigners.all(now),
     missing: voters

@@ -131,6 +131,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   get phaseName(): PhaseName {
     if (this.raft.isLockedOut) return 'standby';
+    // An elected master is still recovering until its leadership is `open`, that is, may accept appends.
     return this.leadership?.open === true ? 'leader' : 'recovering';
   }
 
@@ -163,6 +164,11 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return { ...quorum, ok: quorum.ok && this.hasEnoughVoters && this.candidate?.campaign.lacksVoters !== true };
   }
 
+  /**
+   * The voters whose node has come back with a new store. With LOG_STORE=memory, that happens at every
+   * restart, so a leader may *readmit* such nodes: their new stores get the votes without an operator
+   * (members/readmission.ts).
+   */
   get lostVoters(): LostVoters {
     const { membership, readmission, settings } = this.state;
     const { leader } = this.raft;
@@ -224,6 +230,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.storeFailedAt;
   }
 
+  /** Whether full disks, this node's or the members', keep new entries from being stored or committed. */
   get isOutOfSpace(): boolean {
     return this.state.isOutOfSpace;
   }

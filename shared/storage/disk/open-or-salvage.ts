@@ -97,6 +97,8 @@ export async function openOrSalvage(given: OpenOrSalvageOptions): Promise<Opened
     }
     if (repairs === REPAIRS_MAX) throw damagedFault(found.what);
     const finding = { ...found, mustRenew: repairs > 0 };
+    // On a full disk, `withBallast` runs this work again. If the failed attempt has saved a plan, the retry
+    // continues that plan.
     change = await withBallast(options, async () =>
       repair(options, (await readRepair(options)) ?? (await planRepair(options, finding))),
     );
@@ -127,7 +129,8 @@ async function resume(options: OpenOrSalvageOptions): Promise<Change | null> {
   if (salvage !== null) await endSalvage(options);
   await removeSnapshots(options);
   if (plan !== null) return repair(options, plan);
-  // A crash at the very end of a repair leaves repair.json behind.
+  // A crash at the very end of a repair leaves repair.json behind. `readRepair` has ignored that file,
+  // because the store already has its new id.
   await endRepair(options);
   return salvage;
 }

@@ -168,7 +168,19 @@ function fitting(message: string, width: number): string {
   return text.length > length ? `${text.slice(0, Math.max(1, length - 1))}…` : text;
 }
 
-/** Paints the shape of one cell, without text. The legend also uses it for its samples. */
+/**
+ * Paints the shape of one cell, without text. The legend also uses it for its samples.
+ *
+ * | State | Meaning | Shape |
+ * | --- | --- | --- |
+ * | `committed` | The node holds the entry, and knows that it is committed. | solid |
+ * | `held` | The node holds the entry, but does not know it to be committed. | pale, outlined |
+ * | `buffered` | The node has received the entry, but lacks earlier entries. | half height |
+ * | `fetching` | The node lacks the entry, and is catching up. | thin bar |
+ * | `missing` | The master holds the entry, but the node does not. | outline |
+ * | `cut` | The entry was truncated, and none has replaced it yet. | outline, struck through |
+ * | `other` | The entry belongs to another log, or differs from the master's. | solid, with a slash |
+ */
 export function paintCell(brush: Brush, { x, y, width }: Box, state: CellState, palette: Palette): void {
   const outline = (colour: string, line = 1.5) => {
     brush.strokeStyle = colour;

@@ -105,8 +105,9 @@ export class Dropping {
       this.hasPurgedNames = false;
     }
     await this.dropSegments(index);
-    // A set-aside folder may be spared while it can serve to repair a hole, which `holes.areIn` checks. The
-    // purge resolves with the path of a folder that it has spared or could not read, if any.
+    // A set-aside folder may hold the original of a segment that had unreadable bytes. If those bytes become
+    // readable, they can fill the hole in that segment. So the folder is spared while `holes.areIn` finds
+    // such a hole. The purge resolves with the path of a folder that it has spared or could not read, if any.
     const purgeSetAside = () => setAside.purge(outline.seqAt(index), this.parts.holes.areIn);
     let unpurgedFolder = await purgeSetAside();
     if (log.base.index < index) {
@@ -229,6 +230,8 @@ export class Dropping {
     // The indexes are written outside `changeSmallFiles`, because a large merge would delay saves of the hard
     // state.
     await indexes.flushTo(base.index, flushableIndex);
+    // A committed trim may also have expired the ids of old entries. This frees the runs that hold only such
+    // ids.
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
     await changeSmallFiles('the beginning of the log could not be removed', async () => {
