@@ -34,10 +34,7 @@ export interface NewEntry extends EntryContent {
   readonly expectedVersion?: number | undefined;
 }
 
-/**
- * An entry's place in a unit, which is an atomic append of two or more entries. The second of three entries
- * has `[2, 3]`.
- */
+/** An entry's place in an atomic append of two or more entries. The second of three entries has `[2, 3]`. */
 export type Part = readonly [number: number, count: number];
 
 /** The fields that the master assigns when it appends an entry. */

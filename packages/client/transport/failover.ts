@@ -125,7 +125,13 @@ export function decide(
   });
 }
 
-/** Returns the silence after which a request is overdue, and its probes begin. */
+/**
+ * Returns the silence after which a request is overdue, and its probes begin.
+ *
+ * `silenceMsMax` is the silence that the request tolerates before its remedy may be applied.
+ * `cluster.suspectAfterMs` is the silence after which a node is suspect. It grows with the response time of
+ * the quickest address.
+ */
 function overdueAfterMs(cluster: Cluster, { needs, silenceMsMax }: Waiting, remedy: Waiting['remedy']): number {
   if (remedy === 'resume') return silenceMsMax;
   const toleratedMs = needs === 'master' ? PROMPT_RESPONSE_MS_MAX : silenceMsMax;
@@ -207,7 +213,8 @@ function decideCopy(
   const sentAt = lastSentAt(request);
 
   // A load balancer may keep routing to a stale node for a long time, and only a copy that is sent afterwards
-  // reaches another node. So the backoff stays short if a stale node has answered at this address.
+  // reaches another node. So the backoff stays short if a stale node has answered at this address. With
+  // `'stale'`, `stateOf` returns the last such answer, even if a current node has answered since.
   const hasMetStaleNode = isUnfit(cluster.stateOf(baseUrl, 'stale', since)?.stale, needs);
   const maxMs = hasMetStaleNode ? PROBE_MS_MAX : COPY_BACKOFF_MS_MAX;
   const backoffMs = Math.min(Math.max(silenceMsMax, cluster.suspectAfterMs) * 2 ** Math.max(0, count - 1), maxMs);
@@ -219,6 +226,7 @@ function decideCopy(
   // The probes may be unanswered only because copies have taken the last connections of a bounded pool.
   const mayBlockProbes = Math.min(cluster.silentMs(baseUrl, now), now - sentAt) >= WITHDRAW_COPY_AFTER_MS;
   const noNewCopy = mayBlockProbes ? { withdrawsCopy: true } : {};
+  // The backoff begins only after `uploadMs`, the estimated time to upload the request's body.
   if (now < sentAt + uploadMs + (hasNewMaster ? 0 : backoffMs)) return noNewCopy;
 
   const withEvidence = hasNewMaster

@@ -29,32 +29,47 @@
  */
 import { announceMs, DEFAULT_MS_MIN, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 
-/**
- * A node's status as a secondary. `Eligibility` in secondary/core/voting/eligibility.ts explains the fields.
- */
+/** A node's status as a secondary. secondary/core/voting/eligibility.ts gathers it. */
 export interface Following {
   readonly isVoter: boolean;
+  /** The node's turn, from 0, among the possible successors that have not asked for pre-votes yet. */
   readonly rank: number;
   readonly lag: number;
   readonly hasSpace: boolean;
+  /** The time since which the node has heard no master or candidate that could lead it. */
   readonly quietSince: number;
+  /** The node has heard a master or candidate since it connected, or since the last broker alarm. */
   readonly hasHeard: boolean;
+  /** The time at which the election timeout ends. */
   readonly expiresAt: number;
   readonly probe: { readonly dueAt: number } | null;
+  /** A master has announced itself in the node's current epoch. That master may have failed since. */
   readonly hasMaster: boolean;
   readonly hasWonPreVote: boolean;
+  /**
+   * The time until which the node waits for others whose pre-votes it has granted, or null if it granted
+   * none.
+   */
   readonly yieldsUntil: number | null;
+  /** The time of the last refusal of its pre-vote, or null if there was none since it heard a master. */
   readonly refusedAt: number | null;
+  /**
+   * The time at which a master or candidate of another log was heard. Hearing its own log resets it to null.
+   */
   readonly foreignAt: number | null;
   readonly successor: string | null;
 }
 
-/** A node's status as a master. `LeaderStatus` in master/core/election-view.ts explains the fields. */
+/** A node's status as a master (`LeaderStatus` in master/core/election-view.ts). */
 export interface Leading {
+  /** Another node leads, or is a candidate that takes precedence. */
   readonly isSuperseded: boolean;
+  /** Another process has the lock, and this node needs it. */
   readonly isLockedOut: boolean;
+  /** Another process has the lock, and another node was heard to campaign or lead. */
   readonly hasRival: boolean;
   readonly hasReleasedLock: boolean;
+  /** The node has been elected, and leads. */
   readonly isLeading: boolean;
   readonly progress: number | null;
   readonly canAct: boolean;

@@ -225,6 +225,8 @@ export class Ballot {
   private isUpToDate(message: MessageOf<'claim'>, identity: Identity | null): boolean {
     const { log } = this.parts;
     const theirs = endOf(message);
+    // `theirs.log` is the identity that the candidate's records show. It is an earlier branch than
+    // `message.log` if the candidate has learned of a force, but lacks the force's record.
     if (!isPrefixOf(identity, theirs.log) || theirs.index < log.commitIndex) return false;
     return isAtLeastAsUpToDate(theirs, log.outline.last);
   }

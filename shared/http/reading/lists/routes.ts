@@ -104,6 +104,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   const read = parts.reads.of(ctx);
   read.admit();
   const request = {
+    // Under this key, `lists` remembers the streams that earlier pages have met, which saves lookups.
     key: `${commitToken} ${prefix.join()}`,
     at,
     from,
@@ -123,6 +124,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     produce,
     (found) => new Charge(found === null || found === 'overtaken' ? 0 : found.body.length),
   );
+  // Null means that `mayContinue` has ended the scan, or that a snapshot is replacing the log.
   if (page === null) throw interrupted(stopping);
   if (page === 'overtaken') {
     if (!isContinued && attempt < ATTEMPTS_MAX) return sendStreams(ctx, lists, parts, attempt + 1);
@@ -132,6 +134,8 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   ctx.set('Rlog-Next', String(page.next));
   if (token !== null) ctx.set('Rlog-Position', commitToken);
   if (page.next > 0) {
+    // Any node can serve the next page, because `at` fixes the commit and replaces `linearizable` and
+    // `minSeq`. `holds` makes that node check that its log has the same entry at that commit.
     const query = new URLSearchParams(ctx.querystring);
     for (const name of ['linearizable', 'minSeq']) query.delete(name);
     for (const [name, value] of Object.entries({ at, from: page.next, holds: commitToken }))
@@ -166,6 +170,8 @@ async function sendConsumers(
     (each) => new Charge(each.firstPiece.length + each.list.length * ITEM_BYTES),
   );
   if (!isIntact()) throw interrupted(stopping);
+  // Once a trim has passed the list's commit, the index cannot tell the streams' versions at that commit. The
+  // list of the last attempt is sent even so.
   if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)
     return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
   const lastUnsearchedSeq = position.first + unsearchedCount - 1;

@@ -72,8 +72,8 @@ interface Gap {
  */
 export class StoreIndexes implements StreamLookups {
   /**
-   * The consumers' names. The callback returns the first seq that is not trimmed, and the first that is not
-   * purged.
+   * The consumers' names. The callback returns the first seq that is neither trimmed nor dropped, and the
+   * first that is not purged. `streams.compactTo` is the index of the log's base.
    */
   readonly consumers = new ConsumerNames(() => {
     const { outline, streams } = this;
@@ -124,6 +124,8 @@ export class StoreIndexes implements StreamLookups {
     const blocks = new BlockCache(options.gatherer);
     const ids = await KeyIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex, blocks });
     try {
+      // The dropped entries can belong to streams only if the log was upgraded to format 3 at or before its
+      // base.
       const neededTo = isUpgraded(base) ? lastIndex : 0;
       const streams = await KeyIndex.open({ ...options, directory: join(directory, STREAMS), neededTo, blocks });
       return new StoreIndexes(directory, outline, ids, streams, blocks, options.hasPeers);
@@ -209,6 +211,8 @@ export class StoreIndexes implements StreamLookups {
     for (const gap of this.gaps.filter(({ first, last }) => last >= from && first <= to)) {
       const lacking = records.slice(Math.max(gap.first - from, 0), gap.last - from + 1);
       this.heads.clear();
+      // The memtable must stay in log order. `insertAfter` therefore takes out the postings after the gap
+      // while the callback adds the missing ones.
       ids.insertAfter(gap.last, () => {
         for (const record of lacking)
           if (kinds[record.index - from] === FrameKind.namedEntry && record.index > ids.completeTo) this.addId(record);

@@ -171,9 +171,9 @@ export async function* piecesOf(postings: Buffer): AsyncGenerator<Buffer> {
  * Up to the record `compactTo`, only each hash's newest posting is kept. The stream index uses this for
  * trimmed records, of which it needs only each stream's last version.
  *
- * A run's file name says up to which record the run counts after a crash (`savedTo`). The postings of
- * truncated records are included until that name reflects the truncation, because a crash before then would
- * undo the truncation.
+ * A run's file name holds the range of records that the run covers, and `savedTo` is the end of that range. A
+ * truncation of the log first hides postings only in memory, and later renames the file to a shorter range.
+ * The merge keeps the hidden postings until that rename, because a crash before it would undo the truncation.
  */
 export async function* mergedPostings(
   runs: readonly SortedRun[],
