@@ -43,7 +43,7 @@ export class MasterState {
   /** Finds the entries that are too large for the broker's messages. */
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
-  /** The ids of the entries that are not durable yet, by which a client's retry is recognised. */
+  /** The client-chosen ids of the entries that are not durable yet, by which a retry is recognised. */
   readonly pendingIds = new PendingIds();
   /**
    * Whether this node may campaign without the lock. The settings give the first value. Winning a pre-vote
@@ -56,7 +56,7 @@ export class MasterState {
   campaignAfter = 0;
   /**
    * The number of consecutive campaigns whose *catch-up*, the fetch of a more up-to-date log from another
-   * node, timed out without any progress. Each doubles the timeout of the next catch-up, up to a limit.
+   * node, ended without any progress. Each doubles the timeout of the next catch-up, up to a limit.
    */
   stalledCatchUps = 0;
   /**

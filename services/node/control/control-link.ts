@@ -55,6 +55,7 @@ export interface ControlRole extends Omit<AdapterEvents, 'trace' | 'callbackThre
    * queue instead of the inbox (promotable-link.ts).
    */
   readonly leads?: {
+    /** Returns true if the master should stay with its broker even though it hears no other node. */
     worksAlone(): boolean;
     headersOf(message: WireMessage): Envelope['headers'];
   };
@@ -194,6 +195,7 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
    * unknown. An error of the broker does not reject.
    */
   async isLockFree(): Promise<boolean> {
+    // `repliesQueue` is the name of the lock.
     return (await this.probe(this.options.topology.repliesQueue, probeExclusive)) === 'none';
   }
 
@@ -243,7 +245,8 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
   protected override receive(queue: string, delivery: ConsumeMessage): void {
     const isBroadcast = delivery.fields.exchange === this.options.topology.controlExchange;
     if (isBroadcast) this.broadcastAtMs = performance.now();
-    // This node's own broadcast does not show that the broker reaches any other node.
+    // `super.receive` counts a message as proof that the broker reaches other nodes. This node's own
+    // broadcast proves no such thing, so it is dropped.
     if (!isBroadcast || delivery.properties.appId !== this.options.node) super.receive(queue, delivery);
   }
 
@@ -256,6 +259,11 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
     return this.role?.leads?.headersOf(message);
   }
 
+  /**
+   * Returns the longest delay between the first attempts to reconnect, or null for the normal backoff. A
+   * promotable master is replaced after `disconnectTimeoutMs`, so the delays of its first `QUICK_RETRIES`
+   * attempts add up to that time at most.
+   */
   protected override quickRetryMs(): number | null {
     const { disconnectTimeoutMs: timeoutMs } = this.options;
     return this.role?.leads === undefined || timeoutMs === undefined ? null : timeoutMs / QUICK_RETRIES;

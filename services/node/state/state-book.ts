@@ -17,10 +17,10 @@ export class StateBook {
   /** The latest reports by node id. Null means that the node cannot be read. */
   private readonly known = new Map<string, Fields | null>();
   private changes = new Map<string, Fields | null>();
-  /** The fields of the last whole report of this node, as JSON. */
+  /** The fields of the local node's last whole report, as JSON. */
   private readonly texts = new Map<string, string>();
 
-  /** Records a whole report of this node, and notes the fields that have changed. */
+  /** Records a whole report of the local node, whose id is `node`, and notes the fields that have changed. */
   recordReport(node: string, report: NodeReport): void {
     const changed: Fields = {};
     for (const [field, value] of Object.entries(report)) {

@@ -63,8 +63,8 @@ export interface EntryTailsOptions {
   /** A client that takes nothing for this long is cut off. */
   readonly stalledMs?: number;
   /**
-   * The delay before a client that has resumed with a plain seq is reset. The client may have read that entry
-   * at the master, before this node has heard of it.
+   * How long a tail waits before it resets a client that has resumed with a plain seq beyond the head. The
+   * client may have read that entry at the master, before this node has heard of it.
    */
   readonly seqGraceMs?: number;
   readonly readersMax?: number;
@@ -152,6 +152,7 @@ export class EntryTails {
     const { stream = null, fromVersion = null, filter = null } = query;
     const { reader } = this.options;
     const position = reader.position();
+    // `ignoresTrim` is true if the filter omits bookkeeping, and only bookkeeping was trimmed from `from` on.
     if (ignoresTrim(from, filter, position)) return true;
     if (stream === null || fromVersion === null) return false;
     return reader.streams.summary(stream, windowOf(position, query)).firstVersion <= fromVersion;
@@ -159,6 +160,9 @@ export class EntryTails {
 
   private readonly logEndOf = (query: TailQuery): number => windowOf(this.options.reader.position(), query).end;
 
+  /**
+   * Paces a tail between two slices. `sent` is the number of the last slice's entries that the client got.
+   */
   private readonly pause = (sent: number): Promise<void> => this.slices.pause(sent);
 
   private readonly progressText = (progress: Progress): string => progressEvent(progress, this.options.reader);
@@ -202,6 +206,7 @@ export class EntryTails {
     return chargedChunk(chunk, slice.bytes.length);
   }
 
+  /** Decides whether a client that resumes at `point` continues, waits or is reset. */
   private readonly judge = (point: ResumePoint, { stream = null, filter }: TailQuery): ResumeVerdict => {
     const { reader } = this.options;
     // A trim may have removed only entries that a stream tail or a filtered tail omits. So the verdict
@@ -267,8 +272,9 @@ export class EntryTails {
   }
 
   /**
-   * Tells the clients if new entries do not reach this node, so that they can try another node. A node that
-   * is catching up does receive entries, and reports nothing.
+   * Tells the clients if new entries may not reach this node, so that they can try another node. The node is
+   * then *detached* (it follows no master that could send it entries) or *lagging* (it has lacked committed
+   * entries for seconds, and is not gaining). A node that is merely catching up reports nothing.
    */
   private reportStaleness(): void {
     const stale = this.options.reader.staleness();

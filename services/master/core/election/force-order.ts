@@ -54,10 +54,12 @@ export class ForceOrder {
   }
 
   /**
-   * Keeps the lock briefly without preparing the force. An operator can approve one particular plan for the
-   * force. The master calls this method if its current plan differs from the approved one, or cannot be
-   * compared with it yet. It then goes on listening until the operator asks again, and adopts no log for the
-   * force.
+   * Keeps the lock briefly without preparing the force, so that the master can go on listening until the
+   * operator asks again. The master calls this method in two cases:
+   *
+   * - The operator has approved one particular plan for the force. The current plan differs from it, or
+   *   cannot be compared with it yet.
+   * - A request for a force makes a leader step down, which would normally release the lock.
    */
   hold(now: number): void {
     this.heldUntil = now + HELD_MS;

@@ -29,6 +29,7 @@ export class Trimming {
     private readonly leadership: Leadership,
   ) {}
 
+  /** Handles a request to trim the entries whose seq is below `before`. */
   trim(event: TrimLog, step: Step): void {
     const { request, before, lastInput, purge = false, isUnrecorded = false } = event;
     const { log, hardState } = this.state;
@@ -135,9 +136,9 @@ export class Trimming {
     if (before <= (isPurge ? purged : trimmed)) return;
     const first = Math.max(before, trimmed);
     const { idRetention = null } = this.state.settings;
-    // The ids of trimmed entries are kept, so that a retried append is still recognised. With `idRetention`,
-    // the ids below `idsFrom` are forgotten: those of trimmed entries that are not among the newest
-    // `idRetention` committed entries.
+    // The client-chosen ids of trimmed entries are kept, so that a retried append is still recognised. With
+    // `idRetention`, the ids below `idsFrom` are forgotten: those of trimmed entries that are not among the
+    // newest `idRetention` committed entries.
     const retainedIdsFrom = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
     const idsFrom = Math.max(retainedIdsFrom, outline.idsFromAt(lastIndex));
     // `lastInput` is the last trimmed entry that a consumer may need. The trimmed entries after it are

@@ -81,7 +81,8 @@ export function* unitsOfNdjson(body: Buffer, requestHead: RequestHead, limits: L
   // `countedBytes` leaves out the line that stores a consumer's position, which is exempt from the limit.
   const isOversized = countedBytes(body, parsed) > bodyBytesMax;
   // An export adds ids and conditions to the lines, so it is larger than the request that stored them. An
-  // import may therefore be oversized, as long as it fits without these additions (body-size.ts).
+  // import may therefore be oversized if it fits without these additions, or has only one entry
+  // (body-size.ts).
   if (isOversized && !requestHead.isImport) return tooLarge(bodyBytesMax);
   const bulk = orProblem(parsed, faults, messageBytesMax);
   if ('kind' in bulk) return bulk;

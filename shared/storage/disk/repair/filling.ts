@@ -69,9 +69,9 @@ export class Filling {
     for (const hole of holes.open) await this.updateKeptIndex(hole);
     if (transientFault !== undefined) throw transientFault;
     for (const { after, segment } of holes.open.filter(({ header }) => header === null)) {
-      // No frame header is known to mark the end of this hole. The next open then takes the hole's end from
-      // the size of the file, and its checksum from the next segment's header. So the file must reach that
-      // far, and a next segment must exist.
+      // A hole's `header` is the first intact frame header after its damage, and marks where the hole ends.
+      // Without that header, the next open takes the hole's end from the size of the file, and its checksum
+      // from the next segment's header. So the file must reach that far, and a next segment must exist.
       const size = await openSegments.withSegment(segment, (file) => file.size());
       if (size < after.offset) await patch(segment, after.offset - 1, Buffer.alloc(1));
       await rollAfter(after.index);
@@ -237,6 +237,7 @@ export class Filling {
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
     // `abandon` always rejects. At the next open, survey.ts decides how many of the hole's records can stay.
     if (inSegment.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });
+    // The neighbour is the next hole, or the previous hole if this is the segment's last.
     const at = Math.min(inSegment.indexOf(hole), inSegment.length - 2);
     const lower = inSegment[at] as OpenHole;
     const upper = inSegment[at + 1] as OpenHole;
@@ -249,14 +250,15 @@ export class Filling {
     // The frame offsets that the segment remembers for reads may have come from the misplaced frames.
     holes.forgetPoints(segment);
     await this.updateKeptIndex(widened);
+    // The misplaced frames still hold intact records, so they become part of the widened hole's copy.
     if (hole === lower) await this.take([...records, ...between], copy.running);
     else if (copy.index === before.index) await this.take([...between, ...records], lower.after.running);
     return true;
   }
 
   /**
-   * Sets the hole's `keptIndex`, at which the log is truncated if the hole is abandoned. That is the end of
-   * the last whole unit before the hole.
+   * Sets the hole's `keptIndex`, at which the log is truncated if the hole is abandoned instead of filled.
+   * That is the end of the last whole unit before the hole.
    */
   private async updateKeptIndex(hole: OpenHole): Promise<void> {
     const { holes, recordAt } = this.parts;

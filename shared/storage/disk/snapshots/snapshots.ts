@@ -153,7 +153,8 @@ export class Snapshots {
     // were flushed before their records were dropped.
     if (index > log.base.index) await indexes.flushTo(index, flushableIndex);
     // The snapshot needs each stream's newest posting as of `index`. Merges keep only the newest posting up
-    // to `compactTo`. Once a later trim has moved that past `index`, the needed postings may be gone.
+    // to `compactTo`, which advances with the store's base. Once it is past `index`, the needed postings may
+    // be gone.
     const isOutdated = (): boolean => log.base.index > index || indexes.streams.compactTo > index || isClosing();
     if (isOutdated()) return null;
     const base = baseAt({ index, running: await checksumAt(index) }, outline, indexes.ids.salt);
