@@ -284,6 +284,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
 
   /**
    * Deletes the trimmed records up to `index`. The store deletes only whole files, unless the drop `isExact`.
+   * Running backups get time to finish first, unless the drop `isUrgent`, as on a full disk.
    */
   private async drop({ index, isExact, isUrgent }: DropEffect): Promise<void> {
     const { store } = this.parts;

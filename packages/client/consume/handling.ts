@@ -124,6 +124,13 @@ export class Handling {
    */
   private readonly parkedSteps = new WeakSet<Step>();
 
+  /**
+   * @param checkpoint commits an output together with the consumer's position
+   * @param signals the run's signals. `closed` aborts at a stop or a failure, and `failed` aborts when even
+   * the current batch must be abandoned.
+   * @param warnings rate-limits the warnings about failures. A warning's `sequel` says what the consumer did
+   * next.
+   */
   constructor(
     private readonly log: StreamLog,
     private readonly checkpoint: Checkpoint,
@@ -135,6 +142,8 @@ export class Handling {
     const { closed, failed } = signals;
     const call = (step: Step, aborted: AbortSignal): Promise<Produced> => this.outputOrParked(step, aborted);
     const onFailure = (error: unknown, { entries }: Step, isFirst: boolean): void => {
+      // The first concurrent call that fails ends the consumer with its error, after the run has had time to
+      // commit the finished steps. The errors of the other calls can then only be reported as warnings.
       if (isFirst) signals.failAfterBatch(error);
       else warnQuietly(() => warnings.record({ entries, error, sequel: IS_ENDING }));
     };
@@ -207,8 +216,9 @@ export class Handling {
       failed.throwIfAborted();
       // A string is the batch's outcome, such as `unsaved`, and means that there are no lines to commit.
       if (typeof output === 'string') return output;
-      // An output may claim a new stream with `expectedVersion: 0`. If the handler repeats that claim after
-      // its reads show the conflicting entry, no further attempt can succeed.
+      // An output may claim a new stream with `expectedVersion: 0`. If that conflicts, the handler may only
+      // have read from a stale node, so `ownConflicts.record` below waits until a read shows the conflicting
+      // entry. If the handler still repeats the claim, no further attempt can succeed.
       const repeatedConflict = ownConflicts.repeatedBy(output);
       if (repeatedConflict !== null) throw new Unfit(repeatedConflict);
       const conflict = await this.checkpoint.commit(output, step, failed).catch((error: unknown) => {

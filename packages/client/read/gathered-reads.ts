@@ -116,6 +116,7 @@ export class GatheredReads {
     iteration?: Iteration,
   ): Promise<Gathered> {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = call;
+    // `roomFor` counts the leading streams that have valid names and fit into one request.
     const count = new PagesRequest(params).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
     return new Promise((resolve) => {
@@ -192,7 +193,8 @@ export class GatheredReads {
     shared.attempt = attempt;
     let hasBegun = false;
     const hedge = (): void => {
-      // `isHedged` shows that the transport has found a copy worth sending, usually after a prompt probe.
+      // The transport hedges the shared request too, and sets `isHedged` when it sends a copy, usually after
+      // a prompt probe. The callers' own requests wait for that evidence.
       const awaitsEvidence = !hasBegun && !attempt.isHedged;
       if (awaitsEvidence) return;
       clearInterval(timer);
@@ -212,7 +214,8 @@ export class GatheredReads {
       tellAll(shared, reply.headers.has('Rlog-Commit') ? { headers: reply.headers, pages } : null);
     } catch (error) {
       // `not-permitted` is a node's own 403 for a caller that lacks a right, and does not mean a missing
-      // route.
+      // route. A transient failure is recorded against the node, so that the callers' ordinary reads try
+      // another node.
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
         this.noRouteUntil = performance.now() + SHARING_PAUSE_MS;
       else if (callers.size > 0 && error instanceof RlogError && mayDifferOnRetry(error)) nodes.recordFailure(attempt);

@@ -127,6 +127,8 @@ async function betterNode(
   // The search ends early at a master that has lost the write, or at a current node that shows it. A stale
   // node is the last resort, because a new master may have discarded what it shows.
   const decides = ({ hasLost, shows, stale }: Coverage): boolean => hasLost || (shows && stale === null);
+  // The search returns the node with the highest rank. Infinity ends it at once, and null rules a node out.
+  // `stale` is null for a current node, and otherwise names the reason why the node is stale.
   const rank: Search['rank'] = (state, url) => {
     const node = judge(state, url);
     if (decides(node)) return Number.POSITIVE_INFINITY;
@@ -172,6 +174,8 @@ function waitMsFor(seen: readonly Coverage[], listed: number): number {
  * repeated without them. Any other error is rethrown.
  */
 function ignoreErrorOfWait(error: unknown, { seq }: Write): null {
+  // An ascending read with `minSeq` and without `from` is refused if the entry `minSeq` was trimmed. Here
+  // that entry is the client's write, which the caller has not asked for.
   const isOwnTrimmed = isRefusal(error, 'trimmed') && Number(error.problem.first) > seq;
   const isRefused = isRefusal(error, 'overloaded') || isRefusal(error, 'stale-node');
   if (isOwnTrimmed || isRefused || error instanceof TimeoutError) return null;

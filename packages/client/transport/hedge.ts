@@ -64,8 +64,8 @@ export interface Sender<Result> {
 /**
  * Returns the two values that decide how long a request waits at a silent address:
  *
- * - `moves` counts the attempts that the call has abandoned in order to send the request again. Each of them
- *   doubles the tolerated silence.
+ * - `moves` counts the attempts that the call has abandoned since its last progress, in order to send the
+ *   request again. Each of them doubles the tolerated silence.
  * - `retries` is the call's retry budget. The request stays open until the silence has spent that budget.
  *   With null, it fails after `UNRESPONSIVE_AFTER_MS` (waiting.ts).
  *
@@ -143,6 +143,7 @@ export class Hedge<Result> implements Waiting {
     return waitRankOf(this.request.spec);
   }
 
+  /** The action after `silenceMsMax` of silence: `hedge` sends a copy, and null sends none. */
   get remedy(): Waiting['remedy'] {
     return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
   }

@@ -33,11 +33,14 @@ interface Nemesis {
   readonly profile: Profile;
   readonly ledger: GuaranteeLedger;
   readonly nodes: readonly string[];
+  /** `lost` tells the log checker that the node's former records are lost, and were not truncated. */
   readonly events: { lost(node: string): void };
   drawFaultMs(): number;
+  /** Calls `run` after `ms`, unless the faults have been healed by then. */
   plan(ms: number, run: () => void): void;
   note(what: string, node: string): void;
   start(node: string): void;
+  /** Kills the node's process, if it is running. */
   end(node: string): void;
   takeStore(node: string, how: 'wipe' | 'damage'): void;
 }
@@ -113,6 +116,7 @@ export class StrangeDisks {
   private replace(node: string, snapshot: DiskSnapshot, what: string): void {
     const { nemesis, world } = this;
     const isAnotherLog = what === 'another log';
+    // The act is skipped until the run has a log of its own on some disk.
     if (isAnotherLog && logsOf(world).size === 0) return;
     if (!this.allows([node], { strangeDisk: isAnotherLog, arriving: snapshot.durableRecords }, `${what} at ${node}`))
       return;
@@ -132,6 +136,10 @@ export class StrangeDisks {
     this.nemesis.events.lost(node);
   }
 
+  /**
+   * Exchanges the disks of two nodes, which counts as two losses. `allows` judges the disks as they are, so
+   * the second loss is checked only after the first disk has been replaced.
+   */
   private swap(node: string, other: string): void {
     const { nemesis, world } = this;
     if (node === other || !this.allows([node], {}, `${node} has the disk of ${other}`)) return;
@@ -162,6 +170,8 @@ export class StrangeDisks {
     if (disk.store !== backup.store) return;
     nemesis.note('roll back', node);
     nemesis.end(node);
+    // The store keeps its id but forgets votes and acks. Most rules assume that this never happens, so the
+    // ledger turns them off.
     nemesis.ledger.setBack(node);
     this.put(node, backup);
     nemesis.plan(nemesis.drawFaultMs(), () => nemesis.start(node));
@@ -173,13 +183,17 @@ export class StrangeDisks {
     if (running.length > 0) this.ask(random.pick(running), random.chance(0.8) ? 'best' : 'new', ASKS);
   }
 
-  /** Asks a master for a force, and repeats the request up to `asks` times until it is ready or refused. */
+  /**
+   * Asks a master for a force, and repeats the request up to `asks` times until it is ready or refused. With
+   * `best`, the force continues the best reachable log. With `new`, it begins a new log.
+   */
   private ask(process: MasterProcess, begin: 'best' | 'new', asks: number): void {
     const { nemesis, world } = this;
     process.enter(() => {
       // A master gets no request if it has lost its lock or its control connection without noticing.
       if (!process.confirmLock()) return nemesis.note('force', `${process.node} ${begin} unconfirmed`);
       const { state } = process.machine.view.forcePlan(world.now, begin);
+      // The guarantee ends as soon as the master accepts the request, even if the force is not ready yet.
       if (state !== 'refused') nemesis.ledger.force();
       nemesis.note('force', `${process.node} ${begin} ${state}`);
       const { last } = process.machine.view.outline;
@@ -201,6 +215,8 @@ export class StrangeDisks {
     const others = nemesis.profile.masters.filter((each) => each !== node).map((each) => world.masterOf(each)?.machine);
     // `votersUp` is null unless the master leads.
     if (others.some((other) => other != null && other.view.votersUp !== null)) return;
+    // `shown` is a process's view of its own state. Only a secondary on the master's branch, or on a later
+    // branch of it, is compared.
     for (const { node: other, steadyMs, shown: theirs } of world.processes.values()) {
       if (world.masterOf(other) !== null || steadyMs < HEARD_MS || !isPrefixOf(last.log, theirs.outline.last.log))
         continue;
@@ -223,6 +239,10 @@ export class StrangeDisks {
     nemesis.plan(nemesis.drawFaultMs(), () => nemesis.start(node));
   }
 
+  /**
+   * Frees the lock without telling its holder, so that a second master can take it. The former holder's
+   * connections are severed after a random time.
+   */
   private twoHolders(): void {
     const { nemesis, world } = this;
     const former = world.broker.forgetLock();

@@ -5,7 +5,8 @@
  * A consumer's *backlog* is its committed input after its position (backlog.ts). The lag is the sum of two
  * parts: `count` entries were found to be input, and `unread` entries are assumed to be. The lag is thus an
  * upper bound at first, and becomes exact as requests read the entries. `isCounted` means that all `unread`
- * entries are known to be input without a read.
+ * entries are known to be input without a read. If entries that may have been input were trimmed
+ * (`isTrimmed`), the lag is only an estimate.
  *
  * The work is done in *steps* (`read.step`). Each step waits its turn in the node's read queue, and reports
  * its cost in bytes.

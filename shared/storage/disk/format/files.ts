@@ -96,8 +96,9 @@ export async function readManifest({ fileSystem, directory }: StoreLocation): Pr
 }
 
 /**
- * Reads promise.json. `identity` is null in the result, because the manifest holds it. Rejects with a
- * `StorageError` `damaged` if the file is missing or does not match its checksum.
+ * Reads promise.json. `identity`, the log to which the node belongs, is null in the result, because the
+ * manifest holds it. The field `log` is a different one: it names the log in which the epoch and the vote
+ * count. Rejects with a `StorageError` `damaged` if the file is missing or does not match its checksum.
  */
 export async function readHardState({ fileSystem, directory }: StoreLocation): Promise<HardState> {
   const value = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
@@ -124,6 +125,9 @@ export async function readRenewal({ fileSystem, directory }: StoreLocation): Pro
 /**
  * Reads the number of control records up to the saved commit index. Resolves with undefined if promise.json
  * is damaged or lacks the number, which releases up to 0.5.0 do not save.
+ *
+ * The open takes the control records of a hole from a copy in controls.json. This number tells it whether
+ * that copy is complete.
  */
 export async function readControlCount({ fileSystem, directory }: StoreLocation): Promise<number | undefined> {
   const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE }));
@@ -153,6 +157,7 @@ export async function createStore(
   const oldHardState = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
   if (oldHardState !== null && (oldHardState as HardState).epoch !== 0)
     throw damagedFault(`${directory} holds hard state (promise.json) but no ${MANIFEST}`);
+  // Opening the marker creates its file if it is missing.
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   await marker.close();
   await writeHardState({ fileSystem, directory }, NO_HARD_STATE);
@@ -232,6 +237,8 @@ export class StoreFiles {
   /**
    * Rewrites store.json and promise.json from memory if they are damaged or missing. Resolves with the names
    * of the rewritten files.
+   * @param location the store's folder. The scrub passes one that reads from the disk, and not from the page
+   * cache.
    */
   async rewriteDamaged(location: StoreLocation, outline: OutlineView): Promise<string[]> {
     const names: string[] = [];
@@ -251,7 +258,11 @@ export class StoreFiles {
     if (this.manifest.format < format) await this.replaceManifest({ ...this.manifest, format });
   }
 
-  /** Makes the next open give this store a new id (open-or-salvage.ts). */
+  /**
+   * Makes the next open give this store a new id (open-or-salvage.ts). A store that has lost acknowledged
+   * records needs a new id, so that no majority counts on its earlier acks.
+   * @param abandonment the damaged records that the open must set aside, if any
+   */
   askRenewal(abandonment?: Abandonment): Promise<void> {
     const { fileSystem, directory } = this.location;
     return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId, ...abandonment });
