@@ -102,22 +102,29 @@ export class Repairer {
   receive(message: WireMessage, replyTo: string | null): boolean {
     if (!REPAIR_MESSAGES.has(message.type)) return false;
     if (message.type === 'fetch') this.recordSought(message);
-    // An `abandon` comes from a force, which must not give up a record that the disk can read again. So the
-    // next reread may begin at once.
+    // An `abandon` is a force's order to give up a damaged record, unless a last search finds a copy. The
+    // disk may be able to read that record again, so the next reread may begin at once.
     if (message.type === 'abandon') this.restsUntil = 0;
     const effects = this.repair.receive(this.parts.now(), message, replyTo, this.facts);
     for (const effect of effects ?? []) this.perform(effect);
     return effects !== null;
   }
 
-  /** This node's first hole that needs a copy, or null if there is none. */
+  /**
+   * This node's first hole that needs a copy, or null if there is none. The result names the hole's first
+   * missing record, and the operator's two ways to remove the hole without a copy:
+   *
+   * - A force truncates the log before the hole. `lossOf` says what would be lost.
+   * - A trim before the seq `trimBefore`, if that is present, removes all holes.
+   */
   get unrepaired(): Unrepaired | null {
     const { facts } = this;
     const { node, outline, baseIndex } = facts;
     const [hole] = wantedHoles(facts);
     if (hole === undefined) return null;
     const last = facts.holes.at(-1)?.last ?? hole.last;
-    // A trim removes the holes only if the id and stream indexes cover their entries (see `wantedHoles`).
+    // A trim removes the holes only if the id and stream indexes cover their entries. Otherwise the ids and
+    // stream versions of those entries could be used again.
     const areAllIndexed = facts.holes.every(({ isIndexed }) => isIndexed);
     const trim = areAllIndexed && { trimBefore: outline.seqAt(last) + 1 };
     const loss = lossOf(node, outline, Math.max(hole.keptIndex, baseIndex));
@@ -140,6 +147,8 @@ export class Repairer {
    * several such holes, the first is kept.
    */
   private recordSought({ node, from: index, expects, repair }: MessageOf<'fetch'>): void {
+    // Only a repair's fetch has `repair`, which says what a force would cost the sender. In such a fetch,
+    // `expects.lastSeq` is the seq at the first wanted record.
     if (repair === undefined || expects === undefined) return;
     const seq = expects.lastSeq;
     // A force would truncate the other node's log after `keptSeq`, so an earlier record is not in a hole.

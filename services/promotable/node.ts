@@ -80,7 +80,7 @@ export class PromotableNode {
       trace: traceTo(logger),
       callbackThrew: (error) => handle.fail(error),
     });
-    // With QUORUM_APPEND=false there are no votes, so the lock alone chooses the master.
+    // This is always true here, because the settings reject QUORUM_APPEND=false on a promotable node.
     const hasPreVotes = settings.master.quorumAppend;
     this.succession = new Succession({ ...settings[first], node, isBootstrapNode: first === 'master', hasPreVotes });
   }

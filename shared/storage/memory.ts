@@ -228,8 +228,8 @@ export class MemoryLogStore implements LogStore {
   }
 
   /**
-   * Always returns the base, so that every record is kept. The master does not trim while any member has a
-   * memory store.
+   * Always returns the base, so that a limit on the log's bytes keeps every record. The master does not trim
+   * while any member has a memory store.
    */
   indexKeeping(): number {
     return this.baseIndex;

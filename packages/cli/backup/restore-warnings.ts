@@ -24,13 +24,18 @@ export function restoreWarnings({ last, omitted, deviations, erased }: Restored)
   const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;
   const omittedControls = undated?.map((kind) => CONTROL_NAMES[kind]).join(' and ');
   return [
+    // `last` is the seq of the last restored entry. `omitted` more entries were left out, because the restore
+    // would otherwise end inside their atomic append.
     omitted > 0 && `Entry ${last + omitted} is inside an atomic append, so the restore stops before entry ${last + 1}.`,
     missing &&
       `The backup no longer has ${keptEntries(missing)}, so the restored log lacks them. An earlier backup may have them.`,
     idsFrom !== undefined &&
       `A later trim has expired the ids of the entries before ${idsFrom}, so retries with them may be appended again.`,
+    // A purge after `--until` removed the entries below the seq `undonePurge`, and the restored log has some
+    // of them again. That seq may lie beyond the restored log.
     undonePurge !== undefined &&
       `The restore undoes a purge. To repeat it, run: rlog trim ${Math.min(undonePurge, last + 1)} --purge`,
+    // Control records have no timestamp, so those after the last restored entry may be `undated`.
     omittedControls !== undefined &&
       `The restore leaves out ${omittedControls} after entry ${last}: the backup cannot tell whether that was before --until.`,
     backupEnd &&
@@ -40,6 +45,8 @@ export function restoreWarnings({ last, omitted, deviations, erased }: Restored)
     beyond > 0 &&
       `Beyond the restored log, which ends at seq ${last}: ${entryCount(beyond)} of those to erase. Is this the newest backup?`,
     sameMessage > 0 && `The list repeats the message of ${entryCount(sameMessage)}, which therefore stays in the log.`,
+    // `--erase-stream` blanks an entry even if the list has a mask for it. A later erasure with only the list
+    // writes the mask's text back.
     unblanked > 0 &&
       `The list gives a message to ${entryCount(unblanked)} that an earlier erasure had blanked. If that was --erase-stream, remove those masks and restore again.`,
   ].filter((warning) => typeof warning === 'string');

@@ -86,6 +86,7 @@ export class AppendRequest {
     readonly attempt: Attempt,
     /** The time at which the request was sent, by the client's clock (transport/clock.ts). */
     readonly sentAt: number,
+    /** Whether the entries come from an export (`WriterOptions.importing`). */
     private readonly isImport: boolean = false,
   ) {
     this.length = appends.reduce((sum, { length }) => sum + length + 1, 0);
@@ -182,9 +183,10 @@ export class AppendRequest {
     // All appends have been answered, and only the end of the original's response is missing.
     if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => spec.baseUrl ?? '' };
     const sentAt = nodes.clock.now();
-    // A copy must not append if the master may have refused one line of the original for a failed condition,
-    // and stored the later lines. If the condition holds by now, the copy would store the refused line after
-    // those lines, against the call order.
+    // The copy repeats the whole request, and may append only while no line of the original's response has
+    // been read. It must not append either if the master may have refused one line of the original for a
+    // failed condition, and stored the later lines. If the condition holds by now, the copy would store the
+    // refused line after those lines, against the call order.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
     const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
     for (const { call } of this.appends) call.hedged();
@@ -198,6 +200,8 @@ export class AppendRequest {
     else await reply.eachLine(collect);
     const unread = lines.slice(this.linesRead);
     const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = unread;
+    // The copy has no answer for the next line, so it fails as a whole. `failedCopy` decides whether the
+    // original keeps waiting.
     if (isTransient(first)) throw first;
     const isNew = unread.every((line) => !(line instanceof RlogError || line.repeated));
     // A line with a retriable error gives the original more time, because it may still get a different

@@ -109,6 +109,11 @@ const CALLBACK_MS_MAX = 1_000;
 export class Update<State> {
   private readonly id: string;
   private readonly folding: Folding<State>;
+  /**
+   * Reads the streams, and holds their states. `folds.confirm()` is the linearizable read.
+   * `folds.hasOwnEntry` becomes true once the update's entry is found in the log, which shows that the update
+   * is stored.
+   */
   private readonly folds: Folds<State>;
   private readonly startedAt = performance.now();
   /**
@@ -183,9 +188,12 @@ export class Update<State> {
       return await this.attempt();
     } catch (error) {
       if (error instanceof RlogError) {
+        // A timeout counts as an outage only if it is the default timeout of a request, and not the caller's
+        // own deadline.
         const isOutage = isRetriable(error) || (error instanceof TimeoutError && timeoutMs === undefined);
         turn.end(isOutage);
       }
+      // The update is stored, so it succeeds although its states could not be completed.
       if (folds.hasOwnEntry) return unfoldedResult({ receipt: null, repeated: true, conflicts: this.conflicts }, error);
       if (!(error instanceof RlogError)) throw error;
       throw error.withStored(error.stored === false && this.mayBeStored ? 'unknown' : error.stored, [this.id]);
@@ -311,8 +319,9 @@ export class Update<State> {
   private async afterKnownId(error: unknown): Promise<void> {
     const { attempts = ATTEMPTS, signal } = this.options;
     const found = await this.log.findId(this.id, this.bounds.request());
-    // An update that writes to none of `streams` marks its entry with a header, by which `isUpdateOf`
-    // recognises it. An erasure removes that header, so for an erased entry the master's verdict decides.
+    // If an update with a caller's id writes to none of `streams`, it marks its entry with a header, by which
+    // `isUpdateOf` recognises it. An erasure removes that header, so for an erased entry the master's verdict
+    // decides.
     if (await this.isOwn(found, isRefusal(error, 'id-conflict') && error.problem.erased === true)) return;
     this.conflicts += 1;
     if (found !== null || !isRefusal(error, 'id-conflict') || this.conflicts >= attempts) throw error;
@@ -321,8 +330,11 @@ export class Update<State> {
   }
 
   /**
-   * Backs off and reads the new entries, or throws `error` after the last attempt. A conflict does not count
-   * as an attempt if the first read may have been stale.
+   * Backs off and reads the new entries, or throws `error` after the last attempt.
+   *
+   * The first read is not linearizable, so a conflict may come from an entry that this read missed, and not
+   * from a rival writer. `wasStale` reports that possibility, and such a conflict does not count as an
+   * attempt. So if the states are unconfirmed, even the last conflict is followed by a read.
    */
   private async afterConflict(error: ConflictError, lines: readonly BulkLine[]): Promise<void> {
     const { attempts = ATTEMPTS, signal, streams } = this.options;

@@ -2,8 +2,9 @@
  * Decides which entries have expired under RETENTION_AGE, and warns of wrong clocks that delay the expiry.
  *
  * Entries of the current epoch age on the monotonic clock (commit-ages.ts). For an entry of an earlier epoch,
- * its timestamp is compared with the voters' time (voter-clocks.ts). Whatever its timestamp, such an entry
- * expires once this master has led for one retention period.
+ * its timestamp is compared with the *voters' time*: the latest time that the clocks of a majority have
+ * reached (voter-clocks.ts). Whatever its timestamp, such an entry expires once this master has led for one
+ * retention period. However, nothing expires while the voters' time is unknown.
  *
  * Only a prefix of the log can be trimmed, so an entry with a late timestamp blocks the expired entries that
  * follow it. That only causes a warning: the late timestamp may be right, and the earlier ones wrong.

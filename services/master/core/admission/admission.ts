@@ -203,6 +203,7 @@ export class Admission {
     const admitted = this.conditions.checkPrefix(entries, this.maySharePredicate(entries));
     const count = Math.max(admitted.versions.length, 1);
     const event = count === entries.length ? batch : { ...batch, entries: entries.slice(0, count) };
+    // `took` tells the driver that it must submit the entries after the first `count` again.
     if (event !== batch) step.out.push({ do: 'took', request, count });
     const undecided = undecidedOf(event, null);
     if (admitted.versions.length === 0) return this.decide(undecided, step);
@@ -361,7 +362,9 @@ export class Admission {
    */
   private answerToClash({ entries }: Append, clash: Clash, now: number): AppendAnswer {
     const { master } = this;
-    // If the append may be a retry of entries that were erased since, `erased` holds their seqs.
+    // If the append may be a retry of entries that were erased since, `erased` holds their seqs. An import or
+    // an update takes such a conflict as proof that its entries are stored. So until those entries are
+    // committed, the answer is `ids-pending` instead.
     const erased = clash.is === 'id-conflict' ? clash.erased : undefined;
     const isCommitted = clash.is !== 'id-reserved' && (erased?.last ?? clash.seq) <= master.commit;
     // A conflict with a committed entry holds under every master, so even a replaced master may report it.
@@ -429,8 +432,8 @@ export class Admission {
         isExpired,
       );
     }
-    // The driver does not send a `flush` after a `loaded` event, so a resumed append must not defer its
-    // write.
+    // With `deferFlush`, the write waits for the driver's `flush`, so that several appends share a sync. The
+    // driver sends no `flush` after a `loaded` event, so a resumed append must not defer its write.
     const isResumed = wasKnown || draft !== null;
     leadership?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict, draft ?? undefined);
     if (isExpired) leadership?.clients.timeOut(request, out);
@@ -441,7 +444,10 @@ export class Admission {
     return this.rejectionOf(event, isInOrder, now) ?? this.conditions.check(event);
   }
 
-  /** Returns the reason to reject new entries regardless of their conditions, or null if there is none. */
+  /**
+   * Returns the reason to reject new entries regardless of their conditions, or null if there is none.
+   * `historyRefusal` refuses an append that depends on an entry which this log does not hold.
+   */
   private rejectionOf(event: Append, isInOrder: boolean, now: number): AppendAnswer | null {
     const { master } = this;
     const unsatisfiable = master.unsatisfiable(event.writeConcern);

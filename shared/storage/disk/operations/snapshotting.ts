@@ -56,7 +56,7 @@ export class Snapshotting {
     // The unpacked snapshot must fit on the disk once the present log is deleted. If it does not, pruning the
     // set-aside folders may make space. Only a running node can prune them, because the next open cannot tell
     // which of their records exist elsewhere. So while such folders exist, the installation is refused until
-    // the snapshot fits.
+    // the snapshot fits. Meanwhile the node's driver keeps pruning, and retries this call.
     if (!setAside.isEmpty)
       await this.changes.orFault('the snapshot cannot be unpacked', () =>
         checkSpaceToUnpack(location, this.parts.log.bytes),
@@ -83,7 +83,9 @@ export class Snapshotting {
       // The snapshot's last record becomes the base, and a base must be the end of a segment.
       await this.parts.dropping.split(index);
       await this.changes.changeSmallFiles(what, async (files) => {
+        // A store with a base needs this format, which the releases that cannot trim refuse to open.
         await files.raiseFormat(TRIMMED_FORMAT);
+        // The next open looks for the snapshot under the file name `ADOPTED`.
         await this.parts.snapshots.keepAs(ADOPTED);
       });
       return true;

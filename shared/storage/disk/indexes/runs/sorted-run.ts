@@ -1,7 +1,7 @@
 /**
  * Reads one *run* of an index: a sorted, immutable file with the postings of a range of the log (an SSTable).
- * In both indexes, the file is named `<from>-<to>.ids` after that range. A truncation shortens the range by
- * renaming the file, and the postings beyond the new end are ignored.
+ * In the id index and the stream index alike, the file is named `<from>-<to>.ids` after that range. A
+ * truncation shortens the range by renaming the file, and the postings beyond the new end are ignored.
  *
  *     blocks    4096 bytes each: up to 170 postings (postings.ts), ascending; zeros; u32 CRC-32 at 4092
  *     fences    the first 48 bits of each block
@@ -70,7 +70,10 @@ export interface RecordRange {
   readonly to: number;
 }
 
-/** A range of the high halves of hashes. `from` is inclusive, and `end` is exclusive. */
+/**
+ * A range of the high halves of hashes, which are the first 48 of their 96 bits. `from` is inclusive, and
+ * `end` is exclusive.
+ */
 export interface HashRange {
   readonly from: number;
   readonly end: number;
