@@ -242,6 +242,7 @@ class Producer {
   private async accountAll(): Promise<void> {
     const { sent } = this;
     while (sent.length > 0) {
+      // If the wait takes long, `explained` tells the user which nodes lack the entry.
       if (sent[0]?.outcome === null)
         await this.waits.explained(
           new Promise<void>((resolve) => {
@@ -316,8 +317,8 @@ class Producer {
   private report({ line, error, unit }: Failure): number {
     const { host, output } = this.context;
     const { entries } = this.counts;
-    // With `predecessor-lost`, a new master lacks entries that its predecessor had acknowledged. The counted
-    // entries are then not all in the log, so the line from which to continue is unknown.
+    // `predecessor-lost` means that the log lacks an earlier entry of this writer, as after a failover. The
+    // counted entries are then not all in the log, so the line from which to continue is unknown.
     const isLostInFailover = error instanceof RefusedError && error.kind === 'predecessor-lost';
     const isPrefixKnown = !isLostInFailover && this.lastDoubtfulLine === 0;
     const namedLines = linesNamedBy(error, unit);
@@ -396,8 +397,9 @@ function lengthOf(unit: InputUnit): number {
 /**
  * Returns whether a call may have stored an entry at or after the command's first failure.
  *
- * After a definite refusal, only a master of an older release stores further entries, because it does not
- * stop at the refusal. Such a master sends receipts for those entries.
+ * If that failure is in doubt, so is every call whose outcome is not an error with `stored: false`. After a
+ * definite refusal, only a master of an older release stores further entries, because it does not stop at the
+ * refusal. Such a master sends receipts for those entries.
  */
 function mayBeStored(outcome: Outcome, unit: InputUnit, firstFailure: RlogError): boolean {
   const isFirstInDoubt = firstFailure.stored !== false;
@@ -408,6 +410,9 @@ function mayBeStored(outcome: Outcome, unit: InputUnit, firstFailure: RlogError)
 
 /** Returns whether a failed run has stored some of its entries, either before or after the refused entry. */
 function isPartlyStored(run: InputUnit, error: RlogError): boolean {
+  // The error's `ids` omit the entries that were acknowledged before the failure.
   if ((error.ids?.length ?? run.length) < run.length) return true;
+  // If a receipt for a new entry follows the refused entry, the client changes the refusal's `stored` from
+  // false to 'unknown' (packages/client/append/pending-append.ts).
   return error instanceof RefusedError && !isRetriable(error) && error.stored !== false;
 }

@@ -269,10 +269,14 @@ export class Simulation {
     }
   }
 
-  /** The script of the whole run. */
+  /**
+   * The script of the whole run. Each `yield` of a `Course` lets the cluster run until that simulated time,
+   * in milliseconds.
+   */
   private *script(): Course {
     const { profile, nemesis, clients, readers, ledger } = this;
     for (const node of nemesis.nodes) nemesis.plan(nemesis.random.below(800), () => nemesis.start(node));
+    // `nemesis.start` ignores a late node before its start time, so such a node needs a start of its own.
     for (const [node, ms] of profile.wild?.late ?? [])
       if (ms < profile.troubleMs) nemesis.plan(ms, () => nemesis.start(node));
     clients.start();
@@ -297,6 +301,7 @@ export class Simulation {
       yield* this.converge();
       if (profile.isPromotable && profile.hosts > 1) yield* this.loseHost();
       if (!profile.inMemory) yield* this.fillDisks();
+      // `takesLargeAppends` means that the profile has not lowered the product's size limits.
       if (!profile.inMemory && takesLargeAppends(profile)) yield* this.slowDown();
       // A profile has `timers` only in the runs that test short election timeouts.
       if (profile.isPromotable && profile.timers !== undefined) yield* this.pauseBusyMaster();
@@ -512,8 +517,8 @@ export class Simulation {
 
   /**
    * Checks that a node hides only trimmed entries from its readers. A trim normally has a record in the final
-   * log. That record may be missing if the trim was requested with `isUnrecorded`, or if a disk has been
-   * full.
+   * log. The retention policy trims without a record (`isUnrecorded`), and a full disk may have had no space
+   * for one. For such trims, the check uses the highest trim point that was requested.
    */
   private checkHidden(node: string, { shown: { outline } }: MasterProcess): void {
     const wasFull = this.hasFilledDisks || 'fill disk' in this.nemesis.counts;

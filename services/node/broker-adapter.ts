@@ -90,6 +90,7 @@ export interface AdapterStatus extends LinkStatus {
 export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Events extends AdapterEvents> {
   protected readonly outbox = new Outbox();
   protected readonly link: AmqpLink<Ready>;
+  /** Learns the broker's size limit for one message, and keeps batches within that limit. */
   readonly sizes: BatchSizes;
   private lockedOut = false;
   private malformed = 0;
@@ -108,10 +109,12 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
   private held: ConsumeMessage[] | null = null;
 
   /**
+   * An adapter may have an *anchor*, which is the link of the node's control connection. The adapter then
+   * does not choose a broker, but connects to the anchor's. So it leaves two tasks to the anchor's adapter:
+   * reporting the broker's alarms, and leaving a silent broker.
    * @param ownQueue the name of the exclusive queue. A session may take a fallback name instead
    * (shared/amqp/exclusive.ts).
-   * @param overrides link options that replace or add to those of `options`. With an `anchor`, the link does
-   * not choose a broker, but connects to the broker of that other link.
+   * @param overrides link options that replace or add to those of `options`
    * @param sizes the anchor's batch sizes, which this adapter shares. An adapter without an anchor omits
    * them.
    */
@@ -192,6 +195,7 @@ export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Event
 
   protected becomeDown(error: AmqpError): void {
     this.outbox.detach();
+    // If a message was too large, the broker's error names the limit, which later batches must respect.
     this.sizes.limit.noteRefusal(error);
     this.events.down(error);
   }

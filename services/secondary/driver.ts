@@ -4,6 +4,10 @@
  *
  * The driver decides nothing about the log. It supplies the clock, random numbers, the store, the broker and
  * the injected faults. The parts that it shares with the master are in services/node/driver.ts.
+ *
+ * Batches reach the machine through the fault *injector*. It calls `hand` to pass a batch on, perhaps late or
+ * twice, or `lose` to drop the batch. With `fail`, the machine simulates an error between the append and the
+ * ack. `injector.clear` discards the batches that the injector is still holding back.
  */
 
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
@@ -63,7 +67,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   /**
    * Handles a control message or the answer to a fetch. Such an answer is a batch, so the injected faults
-   * apply to it.
+   * apply to it. The messages of a snapshot transfer or a repair bypass both the faults and the machine.
    */
   receiveControl(message: WireMessage, replyTo: string | null): void {
     if (this.handleOutsideCore(message, replyTo)) return undefined;
@@ -120,6 +124,10 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     return { epoch, reign: '', log };
   }
 
+  /**
+   * Describes the log that this node is catching up with, or is null if the node follows no master. On a full
+   * disk, the store deletes the set-aside records that this other log also holds.
+   */
   protected override get peerLog(): PeerLog | null {
     const { view } = this.parts.machine;
     const { identity: log, epoch, head: lastSeq, status } = view;
@@ -181,9 +189,9 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
       case 'trace':
         return this.performShared(effect);
       case 'withdraw':
-        // The node has heard a master or candidate of another log, which changes the result of
-        // `reader.foreign`. The node disconnects for a backoff, and leaves its node id to another process
-        // meanwhile.
+        // The node has heard a master or candidate of another log. `moved` wakes the readers, so that they
+        // notice that the node is foreign. The node then disconnects for a backoff, and leaves its node id to
+        // another process meanwhile.
         reader.moved();
         return this.run(broker.withdraw());
       case 'probeDisk':

@@ -28,7 +28,10 @@ export interface Times {
   readonly now: number;
   /** The time at which the oldest request for the master began to wait, or `now` if there is none. */
   readonly masterAwaitedAt: number;
-  /** The time at which the newest request or search began to wait. */
+  /**
+   * The time at which the newest request or search began to wait. A *search* probes several addresses to find
+   * the best node for a read.
+   */
   readonly newestAt: number;
 }
 
@@ -50,7 +53,11 @@ interface Overdue {
 
 /**
  * Returns the probes that an overdue request needs now, without the addresses that are still in their
- * backoff. The `Prober` may skip further probes, according to the `everyMs` and `repeatMs` of each order.
+ * backoff.
+ *
+ * The `Prober` may skip further probes. It skips an order if the last probe was sent during this wait
+ * (`since`), and ended less than `everyMs` ago. It also skips the order while the last probe is unanswered
+ * and younger than `repeatMs`.
  */
 export function probesOf(cluster: Cluster, request: Waiting, times: Times): ProbeOrder[] {
   const { baseUrl, since, needs } = request;
@@ -106,7 +113,8 @@ function ownProbe(cluster: Cluster, overdue: Overdue, { newestAt }: Times): Prob
   const needsOwnConnection = (lastAnswered?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
 
   // A load balancer may have given the last probe to a frozen node. An unanswered probe is therefore repeated
-  // without waiting for its timeout, normally when a copy of the request would be due.
+  // without waiting for its timeout. That normally happens after `silenceMsMax`, the silence that the request
+  // tolerates before it may be sent again.
   const repeatMs = isAtSecondary || isAboutToFail ? PROMPT_RESPONSE_MS_MAX : Math.min(silenceMsMax, PROBE_MS_MAX);
 
   return {

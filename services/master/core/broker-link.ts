@@ -104,8 +104,8 @@ export class BrokerLink {
 
   becomeDown(): void {
     this.isUp = false;
-    // A control connection reports the broker's alarm too, so the flag stays valid while that connection is
-    // up.
+    // On a promotable node, the control connection reports the broker's alarm. The flag therefore stays valid
+    // while that connection is up.
     if (!this.isControlUp) this.isBlocked = false;
   }
 

@@ -31,8 +31,8 @@ import { StoreOpener } from './store-opener';
  *
  * - `holdMs` is the time for which requests wait for the next role before they get 503.
  * - `closeMs` is the time for which the closing role may go without a completed sync. A disk that completes
- *   none in 5 s needs a new process. A repair allows more, because a master first goes on replicating for
- *   up to 5 s.
+ *   none in 5 s needs a new process. A repair allows more, because it stops a master as a graceful shutdown
+ *   does: the master first goes on replicating for up to 5 s.
  */
 const LIMITS = {
   change: { holdMs: 5_000, closeMs: 5_000 },
@@ -40,8 +40,8 @@ const LIMITS = {
 } as const;
 
 /**
- * A role instance that has run for this time resets the count of corruptions. Corruption that keeps returning
- * sooner means that the disk is failing.
+ * The count of corruptions is reset if a role instance has run for this time before it asks for a repair.
+ * Corruption that keeps returning sooner means that the disk is failing.
  */
 const STABLE_MS = 10 * 60_000;
 const CORRUPTIONS_MAX = 5;
@@ -74,7 +74,9 @@ export class NodeHost<T extends RoleInstance> {
   private reopening: { readonly reason: Reason; readonly done: Promise<unknown> } | null = null;
   private reopeningApp: ServedApp | null = null;
   private httpUrl = '';
-  /** The number of consecutive role instances that ended in corruption. */
+  /**
+   * The number of repairs for corruption since the last reset (`STABLE_MS`). A role change does not reset it.
+   */
   private corruptions = 0;
 
   constructor(
@@ -182,8 +184,9 @@ export class NodeHost<T extends RoleInstance> {
    * instead if corruption keeps returning.
    */
   private async repair(plan: RoleInstancePlan<T>, ending: AbortSignal, cause: unknown): Promise<void> {
-    // The store must be reopened, and not passed on to the next role. That also applies if a role change has
-    // just ended the calling instance.
+    // A store is repaired only while it is being opened, so it must not be passed on to the next role. That
+    // also applies if a role change has just ended the calling instance. This method then returns early, and
+    // leaves the open to that role change.
     if (!ending.aborted || this.reopening?.reason === 'change') this.stores.needsOpen = true;
     // This `await` also yields if no reopen is running, which matters because the caller may be inside a step
     // of the core.

@@ -22,6 +22,10 @@ const READS_MAX = 8;
 interface Lag {
   readonly consumer: string;
   readonly entries: number;
+  /**
+   * The age of the oldest unprocessed input entry, or 0 if none has been found. It is Infinity if that entry
+   * was trimmed before this node could read its time.
+   */
   readonly seconds: number;
 }
 

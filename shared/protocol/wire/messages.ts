@@ -161,9 +161,9 @@ export const wireSchemas = {
      */
     expects: z.object({ ...end, store }).optional(),
     /**
-     * Present if the sender's copy of the records is damaged. Only `node` answers, whatever its store and
-     * epoch (log/repair-source.ts). The sender's entries end at `lastSeq`, and a force would keep those up to
-     * `keptSeq`. Releases up to 0.5.0 ignore the field, and go by `expects`.
+     * Present if the sender's copy of the records is damaged. Only the node `repair.node` answers, whatever
+     * its store and epoch (log/repair-source.ts). The sender's entries end at `lastSeq`, and a force would
+     * keep those up to `keptSeq`. Releases up to 0.5.0 ignore the field, and go by `expects`.
      */
     repair: z.object({ node, keptSeq: uint, lastSeq: uint, cut }).optional(),
     /** The answer is to carry `prevChecksum`. */
@@ -331,7 +331,10 @@ export interface EntriesMessage extends Sender {
    * with `withChecksum`.
    */
   readonly prevChecksum?: number;
-  /** The name of the node that answers. It is present only in the answer to a repair's probe. */
+  /**
+   * The name of the node that answers. It is present only in the answer to a fetch with both `repair` and
+   * `probe`, and tells the asker that this node has the record.
+   */
   readonly probed?: string;
 }
 

@@ -103,7 +103,8 @@ export class StallWatch {
   /**
    * Measures how long the pending write has waited, and warns about a slow disk. It must be called at each
    * tick.
-   * @param syncs a count that changes whenever the store completes a sync
+   * @param syncs a count that rises while the store makes progress, even within a long write that has not
+   * moved `durableIndex` yet
    */
   checkDisk(now: number, syncs: number, out: MasterEffect[]): void {
     const { isIdle, durableIndex } = this.parts.log;
