@@ -103,8 +103,9 @@ export interface TrimControl {
    */
   readonly purge?: number;
   /**
-   * The entries between this seq and `first` are bookkeeping (bookkeeping.ts). The default is `first` - 1.
-   * Older releases ignore the field.
+   * The entries between this seq and `first` are bookkeeping (bookkeeping.ts), so a consumer that has
+   * processed this seq loses nothing to the trim. The default is `first` - 1. Older releases ignore the
+   * field.
    */
   readonly lastInput?: number;
   readonly forced?: never;

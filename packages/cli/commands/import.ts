@@ -45,6 +45,7 @@ interface LeftOut {
 export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [path = '-'] }, context) => {
   const mapping = mappingIn(values);
   checkEncoding([values['--type'], values['--id-prefix']], context.host.environment);
+  // Without `--id-field`, the id of another system's event is a hash of the input.
   const rawIds = mapping?.paths.id === undefined ? 'hash' : 'field';
   const run: ImportRun = {
     args: context.args,
@@ -61,15 +62,18 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
       ({ stream }) => stream === SKIPPED,
       () => (leftOut.skipped += 1),
     );
-  // `--drop-positions` makes consumers start over, normally by importing their positions as 0. But a position
-  // entry needs an expected version, which is unknown with `--renumber`. The consumers' entries are then
-  // omitted, which also makes the consumers start over.
+  // `--drop-positions` makes consumers start over, normally by importing their positions as 0. The master
+  // accepts a position only with an expected version, which `withConditionalPositions` adds where the input
+  // has none. With `--renumber` that version is unknown. The consumers' entries are then omitted, which also
+  // makes the consumers start over.
   if (values['--drop-positions'])
     units = values['--renumber']
       ? without(units, isOfConsumer, () => (leftOut.bookkeeping += 1))
       : withConditionalPositions(units, context.connect(context.urls, context.bulkRetryMs), ended.signal);
   const produced = await produce(units, context, {
     options: given({ w: values['--w'] }),
+    // With this flag, an entry that the log has stored and then erased counts as repeated. Also, what an
+    // export adds to an entry does not count against the master's MAX_BODY_BYTES.
     importing: true,
     check: formatCheck(context),
     advice: (_, error, unit) => importAdvice(error, unit, run),
@@ -193,6 +197,7 @@ async function hasFormat3(context: Context): Promise<boolean> {
   await connect(urls, bulkRetryMs).call('GET', CONFIRMING_READ, undefined, { timeoutMs });
   const nodes = await findNodes(context);
   if (nodes.some(({ health }) => health?.format === 3)) return true;
+  // This throws if a node has refused the access token, because that node's format is then unknown.
   requireAccess(nodes);
   return false;
 }

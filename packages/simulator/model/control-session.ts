@@ -26,6 +26,7 @@ export interface ControlHost {
   readonly faults: Faults;
   readonly broker: BrokerModel;
   readonly options: { readonly isPromotable?: boolean };
+  /** Returns whether a simulated fault keeps the node from connecting to its broker. */
   isBarred(node: string): boolean;
 }
 

@@ -198,16 +198,21 @@ export class Repair {
       if (!this.awaitsRecords) this.asked = null;
       return this.beginRound(this.roundMs);
     }
-    // A `diverged` or `trimmed` that answers a question must not reach the core, which would take it for an
-    // answer about the end of its log.
+    // A node may refuse a fetch with `diverged` (the logs differ after `endIndex`) or with `trimmed` (it has
+    // dropped the records up to `baseIndex`). The core gets such answers to its own fetches too, so the index
+    // decides whether the message can be an answer to the open question. Such an answer must not reach the
+    // core, which would take it for an answer about the end of its log.
     if (message.type === 'diverged' && asked !== null && message.endIndex < asked.from) return [];
     if (message.type !== 'trimmed' || asked === null || message.baseIndex < asked.from) return null;
     this.asked = null;
     if (!asked.isProbe) this.transfer = null;
+    // The question about the indexes asks for the record at this node's base. The other node has dropped that
+    // record too, so the snapshot of its own base covers all the lost postings.
     if (asked.hole === null) return takeIndexes(replyTo, message.baseIndex, facts);
     // The other node has dropped the wanted records, so its snapshot may replace the indexes instead. The
     // store indexes the records above the snapshot's base by reading its own log. It cannot read a trimmed
-    // hole, so the base must cover all such holes.
+    // hole, so the base must cover all such holes. The other node can serve a snapshot above its own base, if
+    // it knows that those records are trimmed.
     const lastTrimmedHole = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
     const baseIndex = Math.max(message.baseIndex, lastTrimmedHole?.last ?? 0);
     return asked.hole.last <= baseIndex && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];
@@ -229,10 +234,11 @@ export class Repair {
       if (this.awaitsRecords || this.tried.has(`${question.from} ${probedNode} fetch`)) return [];
       return this.fetch(now, { ...question, node: probedNode, isProbe: false }, facts);
     }
-    // A node whose log differs from the master's also fetches checksums, to find the first difference. Those
-    // answers are for the core.
+    // If this node's log differs from the master's (`isSuspect`), its core also fetches checksums, to find
+    // the first difference. Those answers are for the core.
     if (facts.isSuspect && prevChecksum !== undefined) return null;
     if (asked !== null) this.asked = null;
+    // The other node still has the record at this node's base, so it is asked for a snapshot of that base.
     if (asked?.hole === null) return takeIndexes(replyTo, facts.baseIndex, facts);
     this.transfer = records.length > 0 ? 'arrived' : null;
     if (records.length > 0) return [{ do: 'patch', records, prevChecksum }];
@@ -341,8 +347,9 @@ function peersOf({ outline, node }: RepairFacts): string[] {
 }
 
 /**
- * Builds the probe or fetch for a question. `expects` names only the first wanted record, so that a node
- * whose log ends inside the hole can help too.
+ * Builds the probe or fetch for a question. The other node answers only if its log has the record that
+ * `expects` identifies. That is the first wanted record and not the last, so that a node whose log ends
+ * inside the hole can help too.
  */
 function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): MessageOf<'fetch'> {
   const { outline, sender, baseIndex } = facts;

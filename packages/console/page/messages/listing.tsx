@@ -42,6 +42,8 @@ export function Listing({ view, node, address }: ListingProps) {
     isCancelled,
     run: (reader, report) => scan(reader, { from, stream, text, filter }, report),
   });
+  // The page may have been read before a trim or a truncation, so the rows that the node no longer has are
+  // hidden.
   const rows = page?.rows.filter(({ seq }) => seq >= node.first && seq <= node.applied) ?? [];
   // `older` is the seq at which the next older page starts, or 'none' or 'trimmed' if there is no such page.
   const older = page?.older;
@@ -52,10 +54,12 @@ export function Listing({ view, node, address }: ListingProps) {
     state.act(async (source) => {
       const reader = readerOf(source, node, new AbortController().signal);
       const next = await newerPage(reader, { from: Math.max(from, node.first - 1), stream, filter });
-      // `next` is the highest seq of the newer page. If nothing newer was found, the page moves to the end of
-      // the log.
+      // `next` is the highest seq of the newer page. If it is not above `from`, nothing newer was found, and
+      // the page moves to the end of the log.
       go({ ...selection, from: next > from ? next : node.applied });
     });
+  // While the listing follows the log, `Table` gets an address with `from` set. It builds each entry's link
+  // from that address, so opening an entry pauses the listing at the rows that are shown.
   return (
     <div class="messages-listing">
       <div class="messages-bar">
