@@ -31,6 +31,7 @@ interface Details extends Health {
   readonly foreign?: unknown;
   /** The node's shortage of disk space. It is present only while the free space is below DISK_FREE_MIN. */
   readonly storage?: unknown;
+  /** Sentences about data that corruption has destroyed on this node, and that is not repaired yet. */
   readonly losses?: readonly string[];
   readonly full?: readonly string[];
   readonly unpurged?: readonly string[];

@@ -230,6 +230,8 @@ export class Appender {
       this.fail(append, error);
       this.wake();
     });
+    // A pending timer runs `advance` anyway. But if requests may overlap early, this call may fill the next
+    // request, which can then leave before the timer fires.
     if (this.timer === undefined || this.isEager) this.wake();
     return append;
   }
@@ -355,6 +357,8 @@ export class Appender {
   /** Takes the appends of the next request from the queue. */
   private gather(): AppendRequest {
     const { gathering, queue, predecessor: last } = this;
+    // `window` is the number of requests that may be in flight before the next one is held. A request that
+    // later ones may overlap is kept short, so that they do not overtake it.
     const mayBeOverlapped = last === undefined ? this.isEager && gathering.window > 1 : this.mayOverlap(last);
     const count = gathering.countOf(queue, mayBeOverlapped);
     const appends = queue.splice(0, count) as [PendingAppend, ...PendingAppend[]];
@@ -430,6 +434,8 @@ export class Appender {
     // If the request was recalled meanwhile, its calls have already been queued again.
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
+    // The master may have refused the request as too large, or for `atomic=lines`. `learnFrom` then adapts
+    // the later requests, and the calls are sent again without using up their retry budgets.
     const needsOtherSizeOrForm = this.gathering.learnFrom(failure, request);
     if (needsOtherSizeOrForm) {
       this.failedAt = this.nodes.clock.now();

@@ -160,6 +160,7 @@ export class Checkpoint {
   /**
    * Appends the output and a position entry atomically, and returns where the position entry was stored.
    * While the outcome is unknown, the appender retries with the same ids.
+   * @param holds a resume token. If it is given, only a log that holds its entry accepts the append.
    */
   private async write(
     output: readonly BulkLine[],

@@ -194,6 +194,8 @@ export class World {
     const { node } = process;
     const promotion = this.promotions.get(node);
     this.trace.note(this.now, `${node} becomes ${role}`);
+    // With `deposed`, the master tells its waiting clients that it has lost its leadership, not that it
+    // stops.
     if (process instanceof MasterProcess) process.dispatch({ type: 'shutdown', why: 'deposed' });
     else if (process instanceof SecondaryProcess) process.dispatch({ type: 'shutdown' });
     this.watcher?.changing(process);
@@ -215,6 +217,8 @@ export class World {
   transferred(process: SimProcess, { request, reply: transfer }: Reply<'transfer'>): void {
     this.transfers.set(request, transfer);
     if (transfer.outcome !== 'ready') return;
+    // The master is still performing the effects of the step that has replied, so its role changes
+    // afterwards.
     this.timeline.after(0, () => {
       if (process.isAlive) this.promotions.get(process.node)?.change(process, 'secondary');
     });
@@ -226,6 +230,7 @@ export class World {
    */
   startAs(node: string, role: 'master' | 'secondary'): void {
     const disk = this.diskOf(node);
+    // Like a real store, the disk takes a new store id if its log ends below its saved commit index.
     disk.checkAtStart();
     const ids = {
       seqOfId: (id: string) => disk.seqOfId(id),
@@ -236,6 +241,8 @@ export class World {
       hardState: disk.hardState,
       checksum: disk.checksum,
       baseIndex: disk.base,
+      // `part` is a record's place in its atomic append. The model keeps the dropped records, up to `base`,
+      // in `durableRecords`, but the node must not see them.
       lastPart: disk.durableRecords.length > disk.base ? disk.durableRecords.at(-1)?.part : undefined,
       headOf: (stream: string) => disk.streams.streamAt(stream, disk.view.length),
       ...ids,
@@ -319,6 +326,7 @@ export class World {
     this.broker.start();
   }
 
+  /** Starts or ends a resource alarm, during which the broker blocks all publishers. */
   setBlocked(blocked: boolean): void {
     if (!this.broker.isUp || this.broker.isBlocked === blocked) return;
     this.broker.setBlocked(blocked);
@@ -349,6 +357,7 @@ export class World {
     this.forces.set(request, plan);
   }
 
+  /** Returns the state that masters and secondaries both expose, or null if the node has no process. */
   shown(node: string): Shown | null {
     return this.processes.get(node)?.shown ?? null;
   }

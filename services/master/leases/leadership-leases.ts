@@ -1,6 +1,7 @@
 /**
  * Gives each leadership an empty lease table when it opens, and drops the table when it ends. A *leadership*
- * is the time for which this master leads in one epoch. It *opens* when its epoch record is committed.
+ * is the time for which this master leads in one epoch. It *opens* when it may accept appends, which is
+ * normally when its epoch record is committed.
  *
  * A *lease* tells a standby consumer that another instance of the consumer is alive. Leases are advisory and
  * exist only in the master's memory. A new table gives the holders time to renew their leases before it lets
@@ -27,7 +28,7 @@ export class LeadershipLeases {
    * Replaces the table if the leadership has changed. Call it whenever a leadership may have opened or ended.
    */
   follow(): void {
-    // Until the leadership opens, `phaseName` is `recovering`.
+    // `view.leadership` exists from the election on, but `phaseName` is `leader` only once it has opened.
     const leadership = this.view.phaseName === 'leader' ? this.view.leadership : null;
     if (leadership !== this.leadership) this.table = leadership === null ? null : new LeaseTable(performance.now());
     this.leadership = leadership;

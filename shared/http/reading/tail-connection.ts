@@ -22,7 +22,7 @@
  * its next entry, however many truncations there were.
  *
  * A tail's *position* is the seq at which it continues (`next`). If the tail follows a stream and has no
- * filter, it looks up only that stream's entries, so its position advances only with the entries it sends.
+ * filter, it looks up only that stream's entries, so its position advances only with those entries.
  * Trims and truncations of later entries of other streams therefore cause no reset. The position of a
  * filtered tail also advances over the entries that it omits, including those of other streams. The tail
  * reports that with `event: progress` (filters/progress.ts).
@@ -177,8 +177,8 @@ export class Tail {
 
   /**
    * Writes an SSE comment line, unless the tail is busy. A tail that waits for the disk thus stays silent, so
-   * that its client tries another node. The exception is a busy tail whose read is queued behind other
-   * readers (`isWaiting`). Without the comment, its client would reconnect, and lose its place in that queue.
+   * that its client tries another node. The exception is a busy tail whose read waits for its turn or for
+   * memory (`isWaiting`). Without the comment, its client would reconnect, and lose its place in the queue.
    */
   comment(text: string): void {
     if ((!this.isBusy || this.parts.read.isWaiting) && !this.isOver) this.response.write(text);
@@ -206,6 +206,7 @@ export class Tail {
   /** Sends chunks until there is nothing left to send, or until the response's buffer is full. */
   private async send(): Promise<void> {
     while (!this.isOver && !this.response.writableNeedDrain) {
+      // The response's buffer is not full, so the earlier chunks stop counting against the memory limit.
       this.parts.read.release();
       const scan = this.nextScan();
       if (scan === null || !(await this.sendFrom(scan))) break;
@@ -243,6 +244,9 @@ export class Tail {
     const { query, left, parts } = this;
     const chunk = await parts.nextChunk(scan, { query, left, read: parts.read });
     if (this.isOver || chunk === null) return true;
+    // `last` is the seq of the chunk's last entry. A tail that may omit entries (for a filter, `fromVersion`
+    // or `early`) also gets `scanned.seq`, the last seq that was examined. A seq of 0 means that nothing was
+    // read.
     const areEntriesGone = (chunk.scanned?.seq ?? chunk.last) === 0;
     // If the entries were trimmed, the next round skips them. Otherwise the tail waits until it is woken.
     if (areEntriesGone) return parts.isTrimmedFrom(this.next, query);
@@ -257,6 +261,8 @@ export class Tail {
   private sendChunk({ bytes, count, last, scanned }: EventChunk): void {
     this.next = (scanned?.seq ?? last) + 1;
     this.left -= count;
+    // `input` is the last scanned seq that is not bookkeeping. The progress reports pass it on, so that a
+    // consumer knows whether it has a new position to store.
     this.progress?.recordInput(scanned?.input ?? 0);
     if (count === 0) return;
     this.response.write(bytes);
@@ -270,6 +276,7 @@ export class Tail {
   private reportEnd(): void {
     if (this.progress === null) return;
     const end = this.parts.logEndOf(this.query);
+    // A tail that starts beyond the end of the log must not move back.
     if (this.next > end + 1) return;
     this.next = end + 1;
     this.sendProgress(this.progress.atEnd(end));

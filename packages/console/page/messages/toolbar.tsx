@@ -2,7 +2,7 @@
  * Shows the forms that filter, search and jump in the Messages view. The forms only change the URL.
  *
  * "Show positions" also lists the entries in which consumers store their positions and fences. Those entries
- * are always listed if a stream is selected, because a consumer's stream may hold nothing else.
+ * are always listed if a stream is selected, because a consumer's stream could otherwise look empty.
  */
 import { useState } from 'preact/hooks';
 import { type Address, go, type Selection, selectionOf } from './address';

@@ -24,6 +24,10 @@ import type { RequestHead } from './request-head';
 const RUN_ENTRIES_MAX = 1_024;
 const RUN_LENGTH_MAX = 256 * 1024;
 
+/**
+ * The refusal of the lines after an invalid line of a fail-stop request. The request may be a retry, so the
+ * problem says that an earlier attempt may have stored them.
+ */
 const AFTER_BAD_LINE: Problem = {
   kind: PROBLEM_KINDS.outOfOrder,
   detail: 'an earlier line of this fail-stop request is invalid',
@@ -102,8 +106,9 @@ export class Units {
   takeRuns(): readonly UnitRun[] {
     const runs = this.runs.splice(0);
     this.openRun = null;
-    // The core never sees a refused line, but has to know of it to keep a fail-stop producer's requests in
-    // order.
+    // `order` is the request's `Rlog-Order` header. The core never sees a refused line, so `hasInvalidLine`
+    // tells it of one. The core then refuses the producer's request that follows this one, if either request
+    // is fail-stop (core/admission/producers.ts).
     if (this.requestHead.order === undefined || this.problems.size === 0) return runs;
     const order = { ...this.requestHead.order, hasInvalidLine: true } as const;
     return runs.map((run) => ({ ...run, order }));
@@ -124,6 +129,7 @@ export class Units {
 
 /** Returns whether two single entries with these parameters may be in the same run. */
 function canShare(one: UnitParams, other: UnitParams): boolean {
+  // The entries of a run share one outcome, so an entry with `expectedSeq` gets a run of its own.
   const isUnconditional = one.expectedSeq === null && other.expectedSeq === null;
   return isUnconditional && one.writeConcern === other.writeConcern && one.timeoutMs === other.timeoutMs;
 }

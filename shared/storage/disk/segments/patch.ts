@@ -122,6 +122,7 @@ export function missingFault(name: string): Error {
  */
 export async function finishPatch(location: StoreLocation): Promise<void> {
   const { fileSystem, directory } = location;
+  // The prefix also matches the temporary file that a crash in `replaceSmallFile` leaves behind.
   const names = (await fileSystem.list(directory)).filter((name) => name.startsWith(JOURNAL));
   if (names.length === 0) return;
   // The previous process may have been killed before it synced the folder. A power loss during the write

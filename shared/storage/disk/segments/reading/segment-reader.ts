@@ -5,8 +5,9 @@
  * to there (format/read-points.ts). If possible it also ends at one, so that the next sequential read has no
  * frames to skip.
  *
- * A segment may lack read points, for example because the open has skipped the frames that a checkpoint
- * covers. A record can then be *far* from any read point, and the file is searched for a nearer one first.
+ * A segment may lack read points (`segment.unread` is then set). For example, a store that is being opened
+ * does not scan the frames that its checkpoint file already describes. A record can then be *far* from any
+ * read point, and the file is searched for a nearer one first.
  */
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '#storage/disk/format/frame';
@@ -137,7 +138,10 @@ export class SegmentReader {
     return packed;
   }
 
-  /** Throws if the scan has met a bad frame, or has ended before the record `from`. */
+  /**
+   * Throws if the scan has met a bad frame, or has ended before the record `from`. A later frame that is
+   * incomplete is no error, because the buffer may end inside a frame.
+   */
   private check(segment: Segment, end: ScanEnd, from: number): void {
     if (end.stop === 'bad' || end.index < from) throw new DamagedFrame(this.files.pathOf(segment), end);
   }
@@ -154,12 +158,12 @@ export class SegmentReader {
     if (segment.isFar(from)) await this.approach(segment, from);
     if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
     const position = segment.positionBefore(from);
+    // `offsetAfter` returns the next read point or the segment's end, which may lie well beyond the record.
     const bytesThroughLast = segment.offsetAfter(last) - position.offset;
     const bytesThroughFrom = segment.offsetAfter(from) - position.offset;
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
-    // The read should end at a read point within the chunk. But if the open has skipped the segment
-    // (`unread`), there may be no such point. The read then ends inside a frame, and the next read searches
-    // for that frame.
+    // The read should end at a read point within the chunk. But if the segment lacks read points, there may
+    // be no such point. The read then ends inside a frame, and the next read searches for that frame.
     const bytesInChunk = segment.unread === null ? segment.offsetWithin(position, chunk) - position.offset : chunk;
     const buffer = allocate(Math.max(bytesThroughFrom, Math.min(bytesThroughLast, bytesInChunk)));
     const count = await this.files.withSegment(segment, (file) => file.read(buffer, position.offset));
