@@ -111,8 +111,8 @@ class Store implements RlogEventStore {
 
   /**
    * Folds the events into a state. If `read` stops before the end of the stream, `currentStreamVersion` is
-   * the version at which it stopped. An append that expects this version then gets a conflict, so no decision
-   * is stored that is based on only a part of the stream.
+   * the version at which it stopped. An append that expects this version then gets a conflict, because its
+   * decision has missed the later events.
    */
   async aggregateStream<State, Read extends Event, Stored extends Event = Read>(
     streamName: string,
@@ -148,7 +148,8 @@ class Store implements RlogEventStore {
       const { kind, stored, version, ids = [] } = error as ConflictError;
       if (kind !== 'wrong-expected-version') throw error;
       // Emmett retries the command after its own conflict error. That is safe only if no earlier attempt of
-      // this append is stored, and none can still be stored.
+      // this append is stored, and none can still be stored. Every attempt needs the version after the
+      // expected one, so none can succeed if another entry is committed there.
       const isCertainlyUnstored =
         stored === false || (await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids).catch(() => false));
       if (!isCertainlyUnstored) throw error;

@@ -321,6 +321,8 @@ export class AmqpChannel {
   private flushAcks(): void {
     if (this.ackTimer !== null) clearTimeout(this.ackTimer);
     this.ackTimer = null;
+    // One ack with `multiple` covers the tags up to `upTo`. The tags in `single` need acks of their own,
+    // because an older delivery is still unsettled.
     const { upTo, single } = this.settlements.take();
     if (upTo > 0) this.sendSettlement(() => this.raw().ack(deliveryOf(upTo), true));
     for (const tag of single) this.sendSettlement(() => this.raw().ack(deliveryOf(tag)));

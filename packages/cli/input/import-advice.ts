@@ -44,8 +44,8 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   // `ids-known` means that the log already has some of the append's ids, but not all.
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
-  // `ids-expired` means that the append's first ids look new and later ones are known. An earlier import may
-  // have stored the whole append, and ID_RETENTION may have expired the first ids since.
+  // `ids-expired` means that an id of the append looks new although a later one is known. An earlier import
+  // may have stored the whole append, because ID_RETENTION expires the oldest ids first.
   if (isRefusal(error, 'ids-expired')) {
     // The error message may name a longer range of lines that "may be in the log too". That range includes
     // later appends, which may not be stored and must stay in the input. So the advice names the last line of

@@ -37,6 +37,7 @@ export async function tokenAtTime(
   }
   await events.return();
   signal.throwIfAborted();
+  // If the node has sent no token, the result is the position before the first entry.
   return start ?? '0';
 }
 

@@ -136,7 +136,8 @@ export class Cluster {
   private readonly timings = new Map<string, { any?: ProbeTiming; master?: ProbeTiming }>();
   /**
    * The time of the last *blind* copy: a hedge that was sent although no probe showed that it would be served
-   * sooner (evidence.ts). The time is reset when any copy wins.
+   * sooner. evidence.ts keeps a minimum interval between such copies. When any copy wins, the time is reset
+   * to `-Infinity`, so the next blind copy need not wait.
    */
   blindCopyAt: number = Number.NEGATIVE_INFINITY;
   /** The *delay* of each address, which is an estimate of its response time. See `recordDelay`. */
@@ -399,7 +400,10 @@ export class Cluster {
     return this.silences.get(url);
   }
 
-  /** Lets each `Silence` count the time up to `now` in which its probes could not be sent. */
+  /**
+   * Lets each `Silence` count the time up to `now` in which its probes could not be sent.
+   * @param hasFreeConnection false if requests hold all connections of a browser, so that probes are queued
+   */
   countSilences(now: number, hasFreeConnection: boolean): void {
     for (const silence of this.silences.values()) silence.count(now, hasFreeConnection);
   }

@@ -86,8 +86,9 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
  * `OVERDUE_AFTER_MS_MAX` before that probe.
  */
 export function silentSinceOf(cluster: Cluster, { baseUrl, since }: Waiting, now: number): number {
-  // `currentPartMs` keeps the time in which the node did not answer apart from the time in which this process
-  // could not send probes. It returns the count that is growing at present.
+  // A silence has two counts: the time in which the node did not answer, and the time in which probes failed
+  // inside this process, for example for lack of a file descriptor. The request fails when either count is
+  // too high. `currentPartMs` returns the second count while probes fail locally, and otherwise the first.
   const probesSilentMs = cluster.silenceAt(baseUrl)?.currentPartMs(now) ?? 0;
   return Math.max(since, now - probesSilentMs - OVERDUE_AFTER_MS_MAX);
 }

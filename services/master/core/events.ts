@@ -84,8 +84,8 @@ export interface TrimOptions {
    */
   readonly purge?: boolean | undefined;
   /**
-   * If true, only the trim point moves, and no trim record is appended. The request is answered at once. The
-   * retention policy uses this option.
+   * If true, the trim point moves without a trim record, so the answer waits for no commit. The retention
+   * policy uses this option.
    */
   readonly isUnrecorded?: boolean | undefined;
   /**
@@ -202,8 +202,8 @@ export type MasterEvent =
   | { readonly type: 'busy'; readonly isBusy: boolean }
   /**
    * The periodic timer has fired. `reign` is a fresh random id for a campaign, and `random` is in [0, 1).
-   * `syncs` is the number of syncs that the store has completed, which shows a leader that a long write still
-   * makes progress.
+   * `syncs` rises with each sync of the store, and with each step of the work before a sync. It shows a
+   * leader that a long write still makes progress.
    */
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember

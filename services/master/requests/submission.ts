@@ -3,7 +3,8 @@
  *
  * A *run* (`UnitRun`) is a series of units with the same parameters, and becomes one `append` event. Its `at`
  * is the number of its first unit in the request. With `isBulk`, all its entries form one unit, and otherwise
- * each entry is a unit. If the core takes only a prefix of a run, the rest becomes another event.
+ * each entry is a unit. The core may take only a prefix of a run, for example if a later entry has a known id
+ * and needs an answer of its own. The rest then becomes another event.
  *
  * A large request is divided among several turns of the event loop, so that heartbeats, syncs and acks can
  * run in between. The scheduler measures the work as a *cost*, which is 1 for a small entry, and gives each
@@ -125,7 +126,8 @@ export class Submission {
     const { events, waiting, tracing, dispatch, isConfirming } = this.parts;
     const { at, entries } = run;
     // `client.turn` is not a turn of the event loop. It belongs to a client that submits one append at a
-    // time, as the AMQP intake does. Such a client must stop if an earlier append may have been lost.
+    // time, as the AMQP intake does. Such a client must stop if an earlier append may have been lost. Its
+    // units then end with `GONE`, the placeholder outcome for a client that has disconnected.
     if (client.turn?.isLost() === true) {
       this.listener.onOutcome(at, unitsIn(run), GONE);
       return 0;
@@ -182,8 +184,8 @@ function unitsIn({ isBulk, entries }: UnitRun): number {
 }
 
 /**
- * Makes up an order for a divided request. Clients cannot use "#" in a producer's name, so the name is
- * unique.
+ * Makes up an order for a divided request: the first request of a new producer, with no predecessor. Clients
+ * cannot use "#" in a producer's name, so the name is unique.
  */
 function privateOrder(request: number): RequestOrder {
   return { producer: `#${request}`, request: 1, after: 0, isFailStop: false, follows: null };

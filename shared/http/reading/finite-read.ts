@@ -207,7 +207,7 @@ function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): s
   if (view.filter !== null) headers.push('Rlog-Next', String(page.next ?? 0));
   if (page.next === null) return headers;
   // The next page must come from a log that holds the entries seen so far, and the positions that this
-  // request has required.
+  // request has required in its parameter `holds`.
   const anchor = tokenAt(Math.max(seen ?? 0, highestSeq(query.holds)), position, reader.outline);
   return [...headers, 'Link', nextLink(ctx, page.next, anchor)];
 }

@@ -81,6 +81,7 @@ export interface IntakeOptions {
   readonly topology: Topology;
   readonly logName: string;
   readonly messageBytesMax: number;
+  /** If false, this master leads without votes and accepts appends without a quorum (QUORUM_APPEND). */
   readonly quorumAppend: boolean;
   /** Without grants, every publisher may append to any stream. */
   readonly grants?: GrantsFile | undefined;
@@ -190,6 +191,8 @@ export class Intake {
     const outcome = await this.submit(delivery, request);
     if (outcome === null) return false;
     const disposition = dispositionOf(outcome);
+    // `later` means that this master cannot append the message, or cannot tell whether it did. The client
+    // gets no reply yet. The intake ends, and the broker redelivers the message.
     if (disposition.is === 'later') return false;
     const isCommitted = committedAt(this.options.master);
     if (disposition.is === 'rejected') {
@@ -251,7 +254,8 @@ export class Intake {
    */
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
     const { master, quorumAppend } = this.options;
-    // A sender that may not read the stream must not learn from the reply whether an entry exists there.
+    // A sender that may not read the stream must not learn from the reply whether an entry exists there. A
+    // redelivered message is looked up anyway, because it may have been appended under earlier grants.
     const isLookupForbidden = !mayLookUp(delivery.message, this.options);
     // An id conflict is itself the result of a lookup of this id.
     const skipsLookup = isLookupForbidden || problem.kind === PROBLEM_KINDS.idConflict;
@@ -294,6 +298,8 @@ export class Intake {
 
   private answer({ message }: Delivery, answer: QueueAppendAnswer): Promise<void> {
     const { publisher, directReplies } = this.channel;
+    // A bad direct reply-to address can make the broker close the connection. `guard` skips a reply that has
+    // done so before, or each redelivery would close the connection again.
     return directReplies.guard(message, () => answerTo(message, answer, { publisher, logName: this.options.logName }));
   }
 

@@ -38,8 +38,9 @@ interface AnnouncerParts {
     readonly lacksSpace: boolean;
   };
   /**
-   * Detects that this leader cannot commit, so that the members can elect another one. It is null if the
-   * nodes use no pre-votes, because no other node then campaigns while this one holds the lock.
+   * Detects that this leader cannot commit, and marks the announcements as `stalled`, so that the members can
+   * elect another leader. It is null if the nodes use no pre-votes, because no other node then campaigns
+   * while this one holds the lock.
    */
   readonly stalls: Pick<StallWatch, 'announcementFields' | 'needsAnswers'> | null;
   /** The HTTP adapter of this node. Its URL is '' until it listens. */
@@ -47,7 +48,11 @@ interface AnnouncerParts {
 }
 
 /**
- * The announcer sends nothing before the leadership's configuration is durable. Times are in milliseconds.
+ * A leadership that bootstraps or forces the log is not announced until its configuration is durable
+ * (`isConfigurationDurable`). A crash could otherwise remove the new log or branch, while the nodes that had
+ * heard of it would stay bound to it.
+ *
+ * Times are in milliseconds.
  */
 export class Announcer {
   private nextBroadcastAt = 0;
@@ -113,8 +118,9 @@ export class Announcer {
   }
 
   /**
-   * Builds an announcement for all members, and records it as the last one. It starts a new read round if
-   * answers are needed (read-rounds.ts).
+   * Builds an announcement for all members, and records it as the last one. It starts a new read round if the
+   * members must answer, for example because a read waits, or because no majority was heard for a while
+   * (`needsAnswers`).
    */
   private nextForAll(now: number, leadership: Leadership): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
