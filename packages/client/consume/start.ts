@@ -51,7 +51,10 @@ export interface Stored {
    * added entries up to the position; otherwise undefined.
    */
   readonly narrower: string | undefined;
-  /** The stored input as JSON, if it has entries that this instance's input lacks; otherwise undefined. */
+  /**
+   * The stored input as JSON, if it has entries that this instance's input lacks; otherwise undefined.
+   * checkpoint.ts warns of the skipped entries if this field or `narrower` is set.
+   */
   readonly wider: string | undefined;
 }
 
@@ -73,6 +76,7 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { entry: last, token } = version === 0 ? NONE : await readEntry(log, { seq }, signal);
   const entry =
     last !== undefined && last.position === undefined ? await lastPositionEntry(log, name, info, signal) : last;
+  // If no position entry is found, the stored input counts as `{}`, the whole log, which covers every input.
   const { message = '{}' } = entry ?? {};
   const stored = inputOfMessage(message);
   const isOldest = hasOldestStart(message);
@@ -132,6 +136,7 @@ export async function startOf(
   const startAt = isNew ? options.startAt : rewoundStart;
   if (typeof startAt === 'object') {
     const token = await tokenAtTime(log, { input, time: startAt }, signal);
+    // A resume token begins with the seq after which it continues.
     if (token !== null) return { position: Math.max(position, Number.parseInt(token, 10)), isOldest: false };
     // Entries from that time on may have been trimmed. That is harmless only if `from` names a retained
     // entry, which is certain to be the later start.
@@ -145,6 +150,8 @@ export async function startOf(
     const next = log.range({ stream: input.stream, from: position + 1, limit: 1, linearizable: true, signal });
     if (isNew) for await (const _ of next.batches()) break;
   } catch (error) {
+    // `isInputTrimmed` rethrows an unrelated error. It returns false if only bookkeeping was trimmed, or if
+    // the read has found a retained entry that the grant may not read.
     if (isInputTrimmed(error, input, position)) throw trimmed(name, false);
   }
   return { position, isOldest: false };

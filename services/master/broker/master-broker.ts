@@ -276,6 +276,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
    */
   sendControl(message: Broadcast): boolean {
     const { topology, controlExpiresMs, control } = this.options;
+    // A fetch names the queue `answers`, so that the fetched records stay off the control connection.
     if (control !== undefined) return control.broadcast(withAnswerQueue(message, this.answers.name));
     return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, controlExpiresMs);
   }
@@ -377,7 +378,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   protected override async setUp(session: AmqpSession): Promise<Ready> {
     const isSeparateFromControl = this.options.control !== undefined && !this.link.isBorrowing;
     // Fetched records need no lock, so their path is set up before the wait for it. The *outbox* is the
-    // channel on which `post` sends.
+    // channel on which `post` sends. A node that is limited to one connection borrows the control
+    // connection's session, and has no separate path for records.
     if (isSeparateFromControl) {
       await this.outbox.attach(session, 'answers');
       this.recordsSession = session;
@@ -466,6 +468,10 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     await this.declareAll(session);
   }
 
+  /**
+   * Handles a delivery from the lock's queue or the standby listener. The base class filters out probes, and
+   * passes the rest to `take`.
+   */
   protected override receive(queue: string, delivery: ConsumeMessage): void {
     this.standbys.record(delivery);
     super.receive(queue, delivery);
@@ -484,6 +490,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     // A promotable master does not need its own member queue while it leads. The next master declares it
     // again.
     if (this.options.control !== undefined) this.leftBehind.add(this.options.node);
+    // A removed node may have been added again before its queue was deleted. It then keeps the queue.
     for (const node of this.options.members()) this.leftBehind.delete(node);
     for (const node of this.leftBehind) void this.dropQueue(node);
   }

@@ -90,6 +90,8 @@ export class MasterMachine {
   private handle(event: Exclude<MasterEvent, { readonly type: 'wire' }>, step: Step): void {
     const { state, raft, admission } = this;
     switch (event.type) {
+      // `admission` decides appends, and each `await` for the write concern of an existing entry. If it needs
+      // stored records for that, it pauses the request until the driver reports `loaded`.
       case 'append':
       case 'await':
         return admission.ask(event, this.admissionStepOf(step));
@@ -98,6 +100,7 @@ export class MasterMachine {
       case 'giveUp':
         return admission.giveUp(event) ? undefined : raft.step(event, step);
       case 'busy':
+        // The master is *busy* while it handles large HTTP requests, which can block the event loop.
         state.isBusy = event.isBusy;
         return raft.step(event, step);
       case 'readIndex':
@@ -153,6 +156,8 @@ export class MasterMachine {
         for (const node of state.membership.members) step.out.push({ do: 'ensureMember', node });
         return raft.step(event, step);
       case 'blocked':
+        // A broker that blocks publishers silences the other nodes too. Their silence then does not show that
+        // they are down, so the listening time starts again.
         state.listening.setSilenced(step.now, event.blocked);
         return state.broker.setBlocked(event.blocked);
       case 'messageLimit':
@@ -235,6 +240,8 @@ export class MasterMachine {
     const { firstSeq } = log;
     log.recordCommitSaved(event.hardState.commit, step.out);
     if (log.trimPoint.recordSaved(event.hardState)) step.out.push({ do: 'visible' });
+    // The saved trim point applies only if a master of this log's own branch has set it. Otherwise this log
+    // may hold different entries at those seqs, and would delete their only copy.
     if (log.trimPoint.isOf(log.outline.identity)) log.followTrimPoint(step.out);
     if (log.firstSeq > firstSeq) this.raft.step({ type: 'trimmed' }, step);
     this.raft.step(event, step);
@@ -273,7 +280,8 @@ export class MasterMachine {
   private lockRefused(event: EventOf<'locked'>, step: Step): void {
     this.state.broker.becomeLockedOut();
     this.state.listening.end();
-    // A promotable leader or nominated candidate is backed by a majority, and continues without the lock.
+    // A promotable leader or nominated candidate is backed by a majority, and continues without the lock. A
+    // sole voter still needs the lock, because no other voter backs it.
     if (!this.raft.needsLock) return;
     this.raft.revokeForce(step);
     this.raft.step(event, step);

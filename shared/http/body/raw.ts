@@ -58,7 +58,10 @@ export interface BodyBounds {
   readonly overdraftBytes?: number | undefined;
   /** The time after which a body that makes no progress is refused. The default is in `CLIENT_LIMITS`. */
   readonly stalledMs?: number | undefined;
-  /** Called once, when the body grows beyond `SLICE_BYTES`. */
+  /**
+   * Called once, when the body grows beyond `SLICE_BYTES`. The append route thus learns early of a request
+   * that may block the event loop.
+   */
   readonly onLarge?: (request: IncomingMessage) => void;
 }
 

@@ -63,6 +63,8 @@ export class Leader implements Phase {
   start(step: Step): void {
     const { log, force, membership, declaration } = this.state;
     log.truncateIncompleteUnit(step.out);
+    // A log without a configuration is about to be bootstrapped. The leader must then declare the entries
+    // exchange before it publishes or announces anything.
     declaration.recordLeadership(log.outline.newestConfiguration().members === null);
     force.finish();
     membership.forgetProgress();
@@ -186,6 +188,10 @@ export class Leader implements Phase {
     return this.state.broker.hasLock && this.state.broker.locksTaken === this.locksTakenWhenLastLed;
   }
 
+  /**
+   * Whether an operator may force a configuration, because no majority of the voters is up. This tests
+   * `hasMajority`, because `hasEnoughVoters` is always true with QUORUM_APPEND=false.
+   */
   get canForce(): boolean {
     return !this.state.membership.hasMajority;
   }
@@ -241,6 +247,7 @@ export class Leader implements Phase {
       lost: held === null || requestedLog === null ? [] : branchesBetween(held, requestedLog),
       format: bootstrapFormat(this.state, now),
       withoutQuorum: !settings.quorumAppend,
+      // Another promotable node may lead later, so configurations name this node as well as its members.
       namesNodes: settings.promotable === true,
     });
   }
@@ -328,6 +335,8 @@ export class Leader implements Phase {
     const { membership, log } = this.state;
     if (report.type === 'ack' && report.round !== undefined) this.leadership.reads.recordAnswer(report, report.round);
     const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
+    // The member's log may end inside an atomic append. Only whole units count for commits and write
+    // concerns, and `wholeIndex` is where they end.
     const wholeIndex = log.wholeIndexOf(report);
     const hasMoved = membership.table.recordPosition(report, checksum, step.out, wholeIndex);
     // A member may know a higher commit index from an earlier leader. This leader adopts that index, but only
@@ -353,6 +362,7 @@ export class Leader implements Phase {
     return this.raft.canSend && !this.isSilent(now);
   }
 
+  /** Announces to every connected node, whereas `announceToMembers` sends only to the members' inboxes. */
   private broadcast({ now, out }: Step): void {
     if (this.mayAnnounce(now)) this.announcer.announceToAll(now, this.leadership, out);
   }

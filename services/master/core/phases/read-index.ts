@@ -19,8 +19,8 @@ export function beginRead(state: MasterState, leadership: Leadership, request: n
   if (!state.membership.hasEnoughVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
-  // The read also waits until these records are committed. Unless they are marked as awaited, the master may
-  // hold their replication back until the next tick.
+  // After the reply, the HTTP route waits until `head` is committed. Unless the records up to there are
+  // marked as awaited, the master may hold their replication back until the next tick.
   leadership.awaitOthers(state.log.durableIndex);
 }
 

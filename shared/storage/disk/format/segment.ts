@@ -80,7 +80,8 @@ export function startFault(
 
 /**
  * Consecutive frames of a segment. They begin at `position`, and end with the record `lastIndex` at the
- * offset `end`.
+ * offset `end`. A `ScanPosition` lies between two frames, and has the index and running CRC of the record
+ * before it. So the span's first record is `position.index + 1`.
  */
 export interface Span {
   readonly position: ScanPosition;
@@ -217,6 +218,8 @@ export class Segment {
    */
   spanOf(index: number): Span {
     const { points } = this;
+    // `countUpTo` counts the points at or before the frame of `index`. The count is therefore also the number
+    // of the next point in the list.
     const next = Math.max(points.countUpTo(index), 1);
     const position = points.positionAt(next - 1);
     if (next === points.count) return { position, end: this.end, lastIndex: this.lastIndex };

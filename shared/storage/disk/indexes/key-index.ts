@@ -554,7 +554,10 @@ export class KeyIndex {
     return run;
   }
 
-  /** Returns the blocks of the other runs that may hold the key of the current lookup. */
+  /**
+   * Returns the blocks of the other runs that may hold the key of the current lookup. The cache fetches them
+   * together with a missing block, because a read request will need them next.
+   */
   private blocksInOtherRuns(own: SortedRun): RunBlock[] {
     const blocks: RunBlock[] = [];
     for (const run of this.runs) {

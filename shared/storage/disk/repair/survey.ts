@@ -2,8 +2,9 @@
  * Finds the *prefix* of the log that a repair keeps when the store does not open (plan.ts). The survey
  * changes no file.
  *
- * The prefix has the records and holes up to the first damage that does not qualify as a hole. If that damage
- * splits a unit (an atomic append), the prefix ends before the unit.
+ * The prefix has the records and holes up to the first damage that does not qualify as a hole. Only damage to
+ * committed records qualifies, within limits on the size and number of holes (segments/damage-policy.ts). If
+ * other damage splits a unit (an atomic append), the prefix ends before the unit.
  */
 import { type Identity, isForeign } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
@@ -24,7 +25,10 @@ export interface Prefix {
   readonly hasTail: boolean;
   /** The index up to which the prefix may have holes, or 0 if the scan found none. */
   readonly damagedIndex: number;
-  /** The prefix reaches the synced marker and the commit index, and at most a torn write follows it. */
+  /**
+   * The prefix reaches the commit index and the *synced marker*, which records how far the log is known to be
+   * durable. At most a torn write follows the prefix.
+   */
   readonly isWhole: boolean;
   /** The records after the prefix belong to another log. */
   readonly endsAtForeign: boolean;
@@ -36,7 +40,10 @@ interface SurveyOptions extends Pick<ScanParams, 'fileSystem' | 'directory' | 's
   readonly base: LogBase;
   /** The log that the store belongs to, or null if that is unknown. */
   readonly log: Identity | null;
-  /** The last record that the prefix may include. */
+  /**
+   * The last record that the prefix may include, or infinity if only damage limits the prefix. It is finite,
+   * for example, when an operator's force has abandoned a hole.
+   */
   readonly keptIndex: number;
   readonly onProgress: (progress: ScanProgress) => void;
 }
@@ -57,6 +64,8 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
   let endsAtForeign = false;
   const scan = await new LogScan({
     ...{ ...options, sizes, base, outline, storeId: null },
+    // The scan accepts holes only up to `commit`. With this cap, no hole extends the prefix beyond
+    // `keptIndex`.
     commit: Math.min(commit, keptIndex),
     onFrame({ index, bytes, offset, size, running }, { firstIndex: segment }) {
       // The scan turns an error from this callback into a fault, and ends before the record.
@@ -69,6 +78,7 @@ export async function findPrefix(options: SurveyOptions): Promise<Prefix> {
       const wholeIndex = wholeIndexAt(decodeRecord(index, bytes));
       const beginsLongerUnit = wholeIndex === index - 1;
       const endsUnit = wholeIndex === index;
+      // The start of a unit shows that the previous unit has ended, even if a hole hides that end.
       if (beginsLongerUnit) lastWholeUnit = last;
       last = { index, segment, offset: offset + size, running };
       if (endsUnit) lastWholeUnit = last;
