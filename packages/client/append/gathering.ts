@@ -43,8 +43,8 @@ const OVERLAPPING_REQUESTS_MAX = 64;
  */
 const OVERLAP_SIZE_DIVISOR = 16;
 /**
- * Forwarded requests overtake each other. After one of them, at least this many requests must therefore reach
- * the master directly before requests overlap again.
+ * Requests overtake each other if another node forwards them to the master. After a forwarded request, at
+ * least this many requests must therefore reach the master directly before requests overlap again.
  */
 const DIRECT_REQUESTS_MIN = 16;
 /**
@@ -54,6 +54,7 @@ const DIRECT_REQUESTS_MIN = 16;
 const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Gathering {
+  /** `size.lengthMax` is the *size limit* of a request with several appends, in UTF-16 code units. */
   readonly size: RequestSize = new RequestSize();
   /**
    * The number of requests that may be in flight before the next request is held. It grows with each

@@ -146,7 +146,7 @@ export class RangeRead {
     /** Resume tokens that the node must hold. */
     private readonly holds: readonly string[] = [],
   ) {
-    // Both calls only validate the options, and throw a `TypeError`.
+    // Both calls only validate the options. They throw a `TypeError` if an option is invalid.
     filterQuery(options);
     checkStart(options);
     this.timeoutMs = options.timeoutMs;
@@ -298,8 +298,8 @@ export class RangeRead {
 
   /**
    * Sends a request of this read. `holding` makes the request succeed only at a node whose log holds the
-   * given positions and tokens. After the first entry, those are the last yielded entry and the end of the
-   * range.
+   * given positions and tokens, although a node of an earlier release may not check the tokens. After the
+   * first entry, the node must hold the last yielded entry and the highest entry of the range.
    */
   private async exchange(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
     const { router, progress } = this;

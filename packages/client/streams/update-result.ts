@@ -82,6 +82,8 @@ export async function appendedResult<State>(
   const { receipt } = summary;
   const { decode, evolve, keepsStates } = folds.folding;
   const last = { seq: receipt.last, epoch: receipt.epoch };
+  // The snapshots need a resume token. If the receipt has none, a token is derived from that of the update's
+  // read. That works only within one epoch, and if it fails the snapshots keep the read's token.
   const token = receipt.token ?? deriveToken(last, parseToken(folds.token ?? ''))?.text ?? folds.token;
   const byStream = new Map(folds.all.map((fold) => [fold.stream, fold]));
   const toFold = entries.flatMap((entry, at) => {

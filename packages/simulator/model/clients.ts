@@ -292,6 +292,8 @@ export class Clients {
       if (!isUnmetCondition(answer)) return;
       // A truncation may have removed the records on which the rejection was based.
       if (view.truncations === truncations) checkRejection(operation, answer, process, { commit, isUpgraded });
+      // With QUORUM_APPEND=false, the master answers without confirming that it still leads, so the answer
+      // may be stale.
       if (!this.options.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
     };
   }

@@ -56,10 +56,12 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
       }
       const plan = ifApproved(planWithout(obstacle, ordinary), approved);
       if (plan.state !== 'ready') return plan;
-      // The master must keep the lock until the operator asks again, and a force request makes it do so. If
-      // the ordinary plan is `fetching`, the request approves its id (`ordinary.plan`), which also lets a
-      // blank master adopt the log. Nothing is forced yet, because the request approves either a plan that is
-      // not ready or no plan at all.
+      // A master that makes no progress releases the lock, so that another master can try. This master must
+      // keep the lock until the operator asks again, and the request below makes it do so for a while.
+      //
+      // That request is not meant to force anything. `NO_PLAN_ID` matches no plan, and a plan that is still
+      // `fetching` is only *prepared* (../core/forced-recovery.ts). If too few nodes report the log to fetch,
+      // a blank master needs that preparation to adopt the log's identity.
       await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : NO_PLAN_ID);
       node.abandon(obstacle.index);
       return SEARCHING;

@@ -112,12 +112,15 @@ export class SecondaryMachine {
       case 'down':
         return this.down();
       case 'blocked':
+        // A broker that blocks publishers silences every node, so that silence must not count against the
+        // master.
         return this.restartTimer(now, { isBlocked: event.blocked });
       case 'preVote':
         return this.askForPreVotes(now, event.random, out);
       case 'queueProbed':
         return this.parts.timer.recordProbe(now, event.probe, event.isGone);
       case 'locked':
+        // Another process runs under this node's id.
         session.becomeLockedOut();
         out.push(trace('error', 'node.duplicate-id', { node: self.node }));
         return undefined;
@@ -211,6 +214,8 @@ export class SecondaryMachine {
     out: SecondaryEffect[],
   ): void {
     const { ballot, master, timer, disks, preVote } = this.parts;
+    // `isNew` means that the sender's epoch supersedes this node's. For a blank node, even the lower epoch of
+    // an elected master does (`isToFollow`). `follows` asks whether the epoch is the current one.
     const isNew = message.type === 'claim' ? ballot.isSupersededBy(message) : ballot.isToFollow(message);
     if (!isNew && !ballot.follows(message)) return;
     master.recordAddress(now, replyTo);
@@ -227,8 +232,8 @@ export class SecondaryMachine {
     const { preVote, timer, ballot, log, self } = this.parts;
     if (!preVote.isOpen) out.push(trace('info', 'election.pre-vote', { silentMs: Math.round(now - timer.quietSince) }));
     const round = preVote.ask(now, random);
-    // The pre-vote names the durable end of the log, because only those records are sure to survive the role
-    // change.
+    // The pre-vote names the durable end of the log, because only those records are sure to survive this
+    // node's change to the master role.
     const end = endFields(log.durableEnd, log.outline.seqAt(log.durableIndex));
     out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.sender, node: self.node, round, end } });
   }
@@ -378,12 +383,17 @@ export class SecondaryMachine {
       this.leaveEpoch();
       return ballot.adoptEpochOfLeader(message, out);
     }
+    // A stale master is told the current epoch.
     if (!ballot.follows(message)) return this.replication.fence(now, out, replyTo);
     if (!ballot.isDurable || ballot.learnIdentity(message, out)) return;
+    // If the master's queue has changed, the node joins again. The master detects a rolled-back store only
+    // from a join that arrives in the same queue as the acks.
     this.parts.reporter.joinIfMoved(now, out);
     // The announcement carries a read round, for which this node confirms that it still follows the master.
     if (message.round !== undefined) this.parts.reporter.confirm(message.round, this.view.ackedIndex, out);
     foreign.clear();
+    // `isSilent` still describes the time before this announcement. If the master is back after a silence,
+    // the next fetch need not wait for its backoff.
     if (master.isSilent(now)) gap.endBackoff(now);
     // The master now lets members with a full disk use their reserve, so the missing records may fit.
     if (message.useReserve && !master.needsReserve) gap.resume();
@@ -396,7 +406,10 @@ export class SecondaryMachine {
     this.proceed(out);
   }
 
-  /** Continues the work that waits for an announcement, or for the announced trim point to be saved. */
+  /**
+   * Continues the work that waits for an announcement, or for the announced trim point to be saved. The
+   * effect `visible` tells the driver that readers may see a new head or commit index.
+   */
   private proceed(out: SecondaryEffect[]): void {
     this.replication.becomeReady(out);
     this.replication.consume(out);

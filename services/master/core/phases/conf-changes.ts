@@ -40,7 +40,7 @@ export class ConfChanges {
     this.leadership.advance(step.out);
   }
 
-  /** Admits an unknown node that has sent a message, if the membership is open. */
+  /** Admits an unknown node that has sent a message, if OPEN_MEMBERSHIP allows that. */
   admitJoining(message: MemberMessage, step: Step): void {
     // Heartbeats count too, because a node sends no join if it already follows this epoch and its queue
     // exists.

@@ -23,8 +23,9 @@ export interface OpenFile {
   readonly descriptor?: number | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
   /**
-   * Fills `into` as far as the file goes, and resolves with the number of bytes read. In `strict` mode, an
-   * unreadable sector makes the read reject instead of yielding filler (bad-sectors.ts).
+   * Fills `into` as far as the file goes, and resolves with the number of bytes read. `mode` matters only
+   * under the wrapper in bad-sectors.ts, which returns filler bytes for an unreadable sector. In `strict`
+   * mode, the read rejects instead.
    */
   read(into: Uint8Array, position: number, mode?: 'strict'): Promise<number>;
   /** Like `read`, for a look-up that has to answer synchronously. */

@@ -49,10 +49,13 @@ export class Repairing {
       ...parts,
       recordAt: async (to) => (await parts.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
       patch: this.patchSegment,
+      // `Filling` abandons a hole whose copy does not fit into its segment. The rejection ends that repair,
+      // and the next open sets aside the end of the log.
       abandon: (lost) => parts.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
       rollAfter: (index) => changes.runBetweenGroups(() => parts.log.rollAfter(index)),
     });
     const fail = (error: unknown): void => changes.failInBackground('a derived file could not be written', error);
+    // A hole's `after.index` is its last record, so this is the last damaged index, or 0 without a hole.
     const damagedIndex = (): number => holes.open.at(-1)?.after.index ?? 0;
     this.safeguards = new Safeguards({ ...parts, damagedIndex, fail }, parts.controlCount);
   }
@@ -96,6 +99,7 @@ export class Repairing {
 
   /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */
   async repaired(): Promise<void> {
+    // This waits for the repairs too, because they share the queue of the drops.
     await this.parts.dropping.settled();
     await this.safeguards.settled();
   }
