@@ -226,6 +226,8 @@ export class Nodes {
     call.watch(interrupt);
     options.iteration?.watch(interrupt);
     try {
+      // `takeOver` charges the retry budget with the time that the call has already waited in a shared
+      // request. It returns false if the budget is spent.
       if (options.silence !== undefined && !call.retries.takeOver(options.silence))
         throw call.errorFor(options.silence);
       for (let isRetry = false; ; spec = nextSpec(), isRetry = true) {
@@ -238,9 +240,9 @@ export class Nodes {
           if (effect === 'once') {
             const probed = await this.exchange({ path: '/livez', isForMaster: true }, attempt);
             await probed.discard();
-            // A retry is pinned to the node that has just answered. If that node is a stale master, `send`
-            // has moved it to the end of the addresses to try, and the request would go to nodes that may all
-            // be down.
+            // If the node that has answered is a stale master, `send` has moved it to the end of the
+            // addresses to try. The request then goes to another node. The other nodes may all be down, so a
+            // retry is pinned to the node that has answered.
             if (isRetry) spec = { ...spec, baseUrl: probed.baseUrl };
           }
           call.sent(attempt);
@@ -248,6 +250,7 @@ export class Nodes {
           const timed = options.wait === undefined ? spec : withTimeout(spec, call.leftMs);
           const reply = await (options.exchange?.(timed, attempt) ?? this.exchange(timed, attempt));
           if (spec.headers?.Accept === 'text/event-stream') tailingSince = this.clock.now();
+          // `contact` tells a consumer or a subscription whether its calls reach the log (outages.ts).
           call.contact?.recordAnswer();
           for await (const item of read(reply, call.contact)) {
             throwIfInterrupted();
@@ -266,6 +269,7 @@ export class Nodes {
           call.returned(error);
           // A copy was sent, and may have been stored whatever the original's error says.
           if (effect === 'idempotent' && attempt.isHedged) call.hedged();
+          // This renews the retry budget if the tail has stayed open for long enough.
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           // A node of an earlier release lacks a feature that another node may have, so each node is tried
           // once.
@@ -324,6 +328,7 @@ export class Nodes {
       // A healthy node would have answered the original at once, so its silence is recorded as a failed
       // probe. A later search for a current node then does not wait for that node.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.baseUrl, null, sentAt);
+      // Later requests start at the address that has answered the copy.
       if (hedge.hasCopyWon) cluster.recordCopyWon(attempt.route.at(-1) ?? '');
       else {
         const sampleMs = Math.min(this.clock.now() - sentAt, WRITE_SILENCE_MS_MAX);
@@ -334,6 +339,8 @@ export class Nodes {
       const now = this.clock.now();
       const wasAbandoned = attempt.signal.aborted && !wasAborted;
       const wasOverdue = kind === 'prompt' && now - sentAt >= SUSPECT_AFTER_MS_MIN;
+      // A request is *abandoned* if its caller gives up before the answer. If it was overdue, that counts as
+      // a failure of its address, so that the next call starts elsewhere.
       if (wasAbandoned && spec.baseUrl === undefined) cluster.recordUnanswered(hedge.baseUrl, now, wasOverdue);
       throw error;
     } finally {
@@ -514,6 +521,8 @@ export class Nodes {
         redirect,
         body,
         signal,
+        // After a failure at this address, its open connections may lead to a bad node behind a load
+        // balancer.
         isFresh: this.cluster.takeFreshConnectionFlag(baseUrl) || spec.isFresh === true,
       });
     } catch (error) {

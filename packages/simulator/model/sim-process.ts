@@ -281,12 +281,15 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   protected serve({ to, node, header, lastIndex, limit }: Serving, withChecksum: boolean): void {
     if (this.serving.has(node)) return;
     this.serving.add(node);
+    // The disk's `generation` rises whenever records may have been removed.
     const { generation } = this.disk;
     this.soon(() => {
       this.serving.delete(node);
       const { recordsOutbox: connection, replyTo, disk } = this;
       // If the records were dropped meanwhile, nothing is sent. The node is told so when it asks again.
       if (connection === null || header.prevIndex < disk.base) return;
+      // The answer ends before the first damaged record. `next` is the index of a hole's first missing
+      // record.
       const firstDamaged = disk.holes.find(({ next }) => next > header.prevIndex)?.next ?? Number.POSITIVE_INFINITY;
       const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit, firstDamaged - 1));
       const records = fittingRecords(read, this.world.options.messageBytesMax ?? Number.POSITIVE_INFINITY);
@@ -306,8 +309,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * message is for the machine instead.
    */
   protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
-    // An older release does not know repairs, so every fetch goes to its machine. The exception is the node's
-    // own broadcast fetch, which is ignored.
+    // An older release does not know repairs, so every fetch goes to its machine. A repair's fetch may be
+    // broadcast, and then also reaches its sender, which ignores it.
     if (message.type === 'fetch' && this.isOlder) return message.node === this.node;
     const effects = this.repair.receive(this.world.now, message, replyTo, this.repairFacts);
     for (const effect of effects ?? []) this.performRepair(effect);
@@ -321,6 +324,10 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     return { node, isSuspect: false, sender, outline: shown.outline, first: shown.first, ...ofStore };
   }
 
+  /**
+   * Performs an effect of the repair. Throws if the repair wants to set records aside or to replace the
+   * indexes. Rule R1 (checks/README.md) expects every damaged record to be repaired from a copy.
+   */
   private performRepair(effect: RepairEffect): void {
     if (effect.do === 'ask') this.send(this.routeTo(effect.node), effect.message);
     else if (effect.do === 'patch') this.soon(() => this.disk.patch(effect.records));
@@ -332,6 +339,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
 
   protected drop(effect: DropEffect): void {
     const { disk } = this;
+    // An *exact* drop must delete every record up to `index`, and not only whole files.
     const exact = effect.isExact && { exactIndex: effect.index };
     disk.drop(effect, () => this.enter(() => this.tell({ type: 'dropped', baseIndex: disk.base, ...exact })));
   }

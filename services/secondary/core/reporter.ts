@@ -153,7 +153,8 @@ export class Reporter {
 
   /**
    * Asks for the records from index `from` on. `lastEpoch` and `lastReign` identify the record before them.
-   * With `probe`, it asks for an answer without records, which arrives after any records that are under way.
+   * With `probe`, it asks for an answer without records. That answer takes the same route as records, so it
+   * normally arrives after any that are under way.
    */
   fetch(
     range: Pick<MessageOf<'fetch'>, 'from' | 'lastEpoch' | 'lastReign' | 'limit' | 'probe'>,

@@ -111,7 +111,8 @@ export function planForce(facts: ForceFacts): ForcePlan {
     );
   if (facts.contradictedBy !== null)
     return refuse('ambiguous', `This master waits for ${contradiction(facts.contradictedBy)}.`);
-  // A leader continues its own log. It has no log to choose or to fetch, so the checks below do not apply.
+  // A leader continues its own log. It has no log to choose or to fetch, so its plan is ready once it has
+  // listened.
   if (isLeader && hasListened) return ready(facts);
   if (isAmbiguous)
     return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). ${CHOOSE_A_LOG}`);

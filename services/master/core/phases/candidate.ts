@@ -3,8 +3,9 @@
  *
  * election/campaign.ts counts the votes. If a node refuses its vote because its log is ahead, the campaign
  * fetches the missing records from that node (a *catch-up*). This file acts on the campaign's verdict: the
- * node becomes the leader, or returns to standby. A sole voter, a bootstrap and a force can win without a
- * majority of the nodes, so they must pass further checks (`mustAwaitMembers`, `mustConfirmLock`).
+ * node becomes the leader, or returns to standby. A sole voter, a force and a bootstrap that an operator has
+ * asked for can win without a majority of the nodes, so they must pass further checks (`mustAwaitMembers`,
+ * `mustConfirmLock`).
  *
  * A *readmission* is a leader's way to give restarted in-memory members their votes back. It is safe only if
  * the leader can rule out that another master was elected meanwhile (members/readmission.ts).
@@ -59,12 +60,14 @@ export class Candidate implements Phase {
       case 'connected':
         return campaign.sendVoteRequest(now, out);
       case 'fromStaleMember':
+        // The member is still in an earlier epoch, so it may have missed the vote request.
         return event.replyTo === null ? undefined : campaign.sendVoteRequestTo(event.replyTo, out);
       case 'logReported':
         return this.adoptReportedLog(step);
       case 'stored':
         return campaign.recordStored(now, out);
       case 'storeFailed':
+        // After a fatal failure, master.ts halts the node.
         return event.fatal ? undefined : this.abandon(step);
       case 'up':
         // This node has just taken the lock.
@@ -93,6 +96,7 @@ export class Candidate implements Phase {
   waitsForTime(now: number): boolean {
     const { listening, campaignAfter } = this.raft.state;
     const listensForLogs = this.isBootstrapping(now) && !listening.isComplete(now);
+    // `campaignAfter` is the end of a wait for a rival master that may be leading without the lock.
     return listensForLogs || now < campaignAfter || this.campaign.waitsForDisks;
   }
 
@@ -114,6 +118,7 @@ export class Candidate implements Phase {
     return {
       mode: settings.bootstrap,
       inMemory: settings.inMemory,
+      // The broker is *fresh* if it lacks the exchange that a leader of this log would have declared.
       freshBroker: declaration.isBrokerFresh && !listening.hasHeardOfALog,
       someoneHoldsALog: holders > 0,
       hasListened: listening.isComplete(now),
@@ -186,6 +191,8 @@ export class Candidate implements Phase {
 
   private recordVote({ message: vote, replyTo }: Addressed<MessageOf<'vote'>>, step: Step): void {
     const { hardState } = this.raft.state;
+    // A vote also reports the voter's trim point. This node takes it only from a log of its own branch,
+    // because a force may have lost a trim and reused its seqs.
     if (vote.lastLog === hardState.identity) hardState.learnTrim(vote, step);
     this.campaign.recordVote(step.now, vote, replyTo, step.out);
     step.out.push(trace('debug', 'vote.received', { peer: vote.node, granted: vote.granted, epoch: vote.claimed }));
@@ -232,10 +239,13 @@ export class Candidate implements Phase {
     const { force, self, listening, hardState } = this.raft.state;
     const { identity } = hardState;
     if (this.campaign.isCatchingUp) return;
+    // While an operator's force is being prepared, this node may adopt the log that the force would continue,
+    // even if too few nodes report that log.
     const logToForce = force.isPrepared(step.now) ? listening.heard.toForce(step.now, identity) : null;
     const log = listening.heard.adoptable(step.now, identity, self) ?? logToForce;
     if (log === null || !extendsLog(log, identity)) return;
     this.raft.adoptLog(log, step);
+    // The vote request does not name the adopted log, so this campaign ends.
     this.raft.becomeStandby(step);
   }
 
