@@ -148,6 +148,8 @@ export class Subscription {
       warn('', options, `skips added input: ${missing}`);
       digests.unshift(own);
     }
+    // After a rollback, the digests of the newer inputs are dropped. This subscription skips entries of those
+    // inputs, so a return to one of them needs `allowWiderInput` again.
     return isWholeLog(input) ? '' : `@${digests.slice(digests.indexOf(own)).slice(0, DIGESTS_MAX).join('_')}`;
   }
 
@@ -184,7 +186,8 @@ export class Subscription {
     if (found !== null) await save({ token: found });
     return {
       source: { name: '', input, after: found ?? resumePoint, isOldest: startAt === 'oldest' },
-      // `onProgress` may overwrite a later token, so the run must not call `save` after a failed batch.
+      // `onProgress` may store its token without checking the stored one. A failed batch may already have
+      // stored a later token, so the run must not call `save` after such a batch.
       isSaveConditional: false,
       handle: async ({ entries, last }) => {
         const token = last.token + suffix;

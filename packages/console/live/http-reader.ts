@@ -49,8 +49,8 @@ export class HttpReader implements LogReader {
       const next = response.headers.get('Rlog-Next');
       if (!response.ok || next === null) return yield* this.filterInPage(query, filter, response);
       yield* entriesOf(response);
-      // `Rlog-First` is the first retained seq. A scan of the whole log stops there without an error, whereas
-      // a read that reaches a stream's trimmed entries gets 410.
+      // `Rlog-First` is the first retained seq. A descending scan of the whole log stops there without an
+      // error, whereas a read that reaches a stream's trimmed entries gets 410.
       const isTrimmed = query.stream === undefined && Number(response.headers.get('Rlog-First')) > 1;
       const endReason = isTrimmed ? 'trimmed' : 'none';
       // `Rlog-Next` is 0 if the scan has no next page.
@@ -103,12 +103,13 @@ export class HttpReader implements LogReader {
   }
 
   /**
-   * Handles a filtered read that the node has not served, by filtering in the page instead. There are two
+   * Handles a filtered read that the node has not served, by filtering in the browser instead. There are two
    * cases:
    *
    * - The read reaches the trimmed part of a stream (410).
    * - The node runs an earlier release without partial scans. It rejects the parameter `partial`, or answers
-   *   without `Rlog-Next`. The page then applies only the filter `positions`, and refuses the others.
+   *   without `Rlog-Next`. The browser then applies only the filter `positions`, which hides the bookkeeping
+   *   of consumers, and refuses the other filters.
    *
    * Any other error response is thrown as a `Refusal`.
    */

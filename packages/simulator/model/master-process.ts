@@ -72,6 +72,7 @@ const YIELD_MS = 1_500;
 const YIELD_TO_OTHERS_MS = 10_000;
 
 export class MasterProcess extends SimProcess<MasterHost> {
+  /** Marks the role, so it is true for a standby too. The control session then uses its reply queue. */
   readonly leads = true;
   /** The number of times that this process has taken the lock. */
   locksTaken = 0;
@@ -319,12 +320,21 @@ export class MasterProcess extends SimProcess<MasterHost> {
     });
   }
 
+  /**
+   * Declares and consumes an inbox, through which a master with a fixed role hears broadcasts while it waits
+   * for the lock. The last argument of `consume` binds the inbox to the control exchange.
+   */
   private listenAsStandby(connection: Connection): void {
     const { exclusive, hasControl } = this.world.broker;
     if (!hasControl || !exclusive.declare(connection, this.node)) return;
     exclusive.consume(connection, this.node, (envelope) => this.enter(() => this.receive(envelope, false)), true);
   }
 
+  /**
+   * Handles a wire message.
+   * @param mayBeOvertaken whether messages that were sent later may have arrived earlier, over the control
+   * connection
+   */
   private receive(envelope: Envelope, mayBeOvertaken: boolean): void {
     const message = unpack(envelope);
     const { world } = this;
@@ -422,7 +432,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     );
   }
 
-  /** Sends a declaration to the broker, where `run` performs it. Does nothing if the session is down. */
+  /**
+   * Sends a declaration to the broker, where `run` performs it. `whenDeclaring` delays `run` while a fault
+   * between the brokers stalls declarations. Does nothing if the session is down.
+   */
   private declaring(run: (connection: Connection) => unknown): void {
     const { connection, isUp } = this;
     if (isUp) connection?.up(() => this.world.broker.exclusive.whenDeclaring(connection, () => run(connection)));

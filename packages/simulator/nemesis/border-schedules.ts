@@ -7,11 +7,13 @@
  * - `births`: The master that bootstraps the log is killed a moment after its election, several times. The
  *   other nodes may or may not have learned of the log by then.
  * - `split votes`: Two masters request votes at once, and voters are killed a moment after they have voted.
- * - `lost majority`: Most nodes are away, and an operator forces a configuration with the rest. Then the
- *   absent nodes return, and may continue or be forced without the others.
+ * - `lost majority`: About half of the nodes or more are away, and an operator forces a configuration with
+ *   the rest. Then the absent nodes return, and may continue or be forced without the others.
  *
  * `when(nemesis, condition, next, ms)` calls `next` once the condition holds, or after `ms` even if it does
- * not. `nemesis.cut` cuts a node off from the broker, and `world.allow` lets it connect again.
+ * not. `nemesis.cut` cuts a node off from the broker, and `world.allow` lets it connect again. `nemesis.lose`
+ * kills a node and destroys its store, unless the run must keep that store. `world.broker.holder` is the node
+ * that holds the lock, or null.
  */
 import { majority, nodeCount } from '#protocol/write-concern';
 import { isElected, leadingMaster, when } from '../checks/watching';
@@ -36,8 +38,8 @@ export function configurationChanges(nemesis: Nemesis): void {
   );
 
   /**
-   * Starts with three voters, and cuts two of them off while the master promotes the other nodes. Then the
-   * two old voters continue with the other master.
+   * Starts with three voters: the master and two `old` secondaries. Cuts the old secondaries off while the
+   * master promotes the `young` ones. Then the old secondaries continue with the other master.
    */
   function grow(): void {
     const old = profile.secondaries.slice(0, 2);
@@ -149,7 +151,8 @@ export function bootstraps(nemesis: Nemesis): void {
 
   /**
    * Wipes the bootstrap node while the log is young: some secondaries have never received it. The restarted
-   * master hears these blank secondaries first.
+   * master hears these blank secondaries first, and forms a majority with them. That alone must not let it
+   * bootstrap a second log.
    */
   function wipeYoungLog(): void {
     const blank = random.shuffle(profile.secondaries).slice(0, votesNeeded(profile.secondaries.length));
@@ -245,6 +248,7 @@ export function splitVotes(nemesis: Nemesis): void {
   }
 
   function contestElection(): void {
+    // A `blink` severs a node's connections but lets it reconnect, so the masters compete for the lock.
     for (const node of profile.masters) nemesis.act('blink', node);
     for (const node of profile.secondaries) nemesis.slowDisk(node, random.chance(0.7) ? random.between(5, 120) : 0);
     when(

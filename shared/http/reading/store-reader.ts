@@ -42,7 +42,10 @@ export class StoreReader implements LogReader {
     private readonly currentPosition: () => ReaderPosition,
     /** Called for each read that meets a damaged record. */
     private readonly onDamage: (error: StorageError) => void = () => undefined,
-    /** Implements `LogReader.foreign`. The owner must call `moved` when the result changes. */
+    /**
+     * Describes this node's log if it differs from its master's log, and returns null otherwise. The owner
+     * must call `moved` when the result changes.
+     */
     readonly foreign: () => ForeignLog | null = () => null,
     readonly staleness: () => Staleness | null = () => null,
   ) {
@@ -118,6 +121,8 @@ export class StoreReader implements LogReader {
    */
   private unlessInstallingSnapshot<T>(find: () => T): T {
     const { baseIndex } = this.store;
+    // In a normal trim, the state machine raises `first` before the store drops any records. So a base beyond
+    // the outline's end, or at a seq that is still retained, comes from a snapshot.
     const isStoreAhead =
       baseIndex > this.outline.lastIndex || this.outline.seqAt(baseIndex) >= this.currentPosition().first;
     if (isStoreAhead) throw new ProblemError(staleNode('catching-up'));

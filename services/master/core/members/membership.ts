@@ -74,7 +74,7 @@ export class Membership {
   get isOutsider(): boolean {
     const { node } = this.self;
     if (this.settings.promotable === true) return this.removed.includes(node);
-    // A configuration has the list `nodes` only if promotable nodes run the log.
+    // A configuration has the list `nodes` only if a promotable node has led the log.
     const nodes = this.outline.newestConfiguration().members?.nodes;
     return nodes !== undefined && !nodes.includes(node);
   }

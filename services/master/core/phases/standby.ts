@@ -27,7 +27,8 @@ export class Standby implements Phase {
 
   /**
    * @param conflicting The store that ended the last campaign, because its log is ahead but lacks entries
-   * that are committed here. It is null if there is no such store.
+   * that are committed here. Catching up from that store would truncate those entries. It is null if there is
+   * no such store.
    */
   constructor(
     private readonly raft: RaftNode,
@@ -74,6 +75,10 @@ export class Standby implements Phase {
     return this.raft.state.force.keepsLock(now) ? null : 0;
   }
 
+  /**
+   * Whether it is too early to campaign. After taking the lock, a promotable node may first have to listen
+   * for an election timeout, because another master can lead without the lock.
+   */
   waitsForTime(now: number): boolean {
     return now < this.raft.state.campaignAfter;
   }
@@ -82,7 +87,8 @@ export class Standby implements Phase {
     const { broker, hasPreVotes, settings } = this.raft.state;
     if (!broker.hasLock) return broker.connected ? 'the lock of this log' : 'the broker';
     // `hasPreVotes` means that the nodes are promotable, and can elect a master without waiting for the lock.
-    // Another master may then lead although this node has the lock.
+    // Another master may then lead although this node has the lock. `needsLock` is false once this node is
+    // nominated, unless it is the sole voter.
     if (!hasPreVotes || !this.raft.needsLock) return 'its next election';
     const timeoutMs = electionTimeoutMs(settings);
     return `its next election, after listening for another master for up to ${timeoutMs} ms (ELECTION_TIMEOUT_MS)`;
@@ -145,6 +151,11 @@ export class Standby implements Phase {
     return Math.max(hardState.current.epoch, highestEpochSeen, log.outline.lastEpoch, ...written) + 1;
   }
 
+  /**
+   * Broadcasts a pre-vote request if a round is due. A sole voter sends none, because it always needs the
+   * lock. `broker.hasControl` means that the control connection is up, and that this node has not released
+   * the lock to let another node lead.
+   */
   private requestPreVotes(random: number, { now, out }: Step): void {
     const { self, log, broker, hardState, hasPreVotes, membership } = this.raft.state;
     const { voters } = membership.configuration;
