@@ -82,7 +82,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   private readonly persistence = new BatchPersistence(() => this.parts.machine.view.members);
   private isConfirming = false;
   private isStopped = false;
-  /** The timer of the latest `wake` effect. */
+  /** The timer of the latest `wake` effect, with which the core asks for a `flush` event after a delay. */
   private wakeTimer: NodeJS.Timeout | undefined;
 
   constructor(parts: MasterDriverParts) {
@@ -105,7 +105,10 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     await super.stop();
   }
 
-  /** Keeps replicating, so that the next master has the entries that this one acknowledged with w=1. */
+  /**
+   * Keeps replicating, so that the next master has the entries that this one acknowledged with w=1. It ends
+   * at `drainUntil`, or once all entries are committed or this master can no longer commit them (`canDrain`).
+   */
   private async drain(): Promise<void> {
     const { view } = this.parts.machine;
     if (this.drainUntil === null) return;
@@ -134,7 +137,10 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.repairer.receive(order, null);
   }
 
-  /** Tells the core that this node holds the lock, and that the topology is declared. */
+  /**
+   * Tells the core that this node holds the lock, and that the topology is declared.
+   * @param freshBroker true if the broker had no entries exchange, which is evidence that no log exists yet
+   */
   becomeUp({ freshBroker }: { readonly freshBroker: boolean }): void {
     this.dispatch({ type: 'up', freshBroker, reign: freshReign() });
   }
@@ -145,8 +151,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   /**
-   * Tells the core whether large requests are in progress. A call after `stop` is ignored, because such a
-   * request can outlive the role.
+   * Tells the core whether large HTTP requests are in progress, which can block the event loop. A call after
+   * `stop` is ignored, because such a request can outlive the role.
    */
   setBusy(isBusy: boolean): void {
     if (!this.isStopped) this.dispatch({ type: 'busy', isBusy });
@@ -167,6 +173,10 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     return { ...epoch, log: identity };
   }
 
+  /**
+   * The end of the log from which this candidate fetches missing records, or null if it fetches none. On a
+   * full disk, the store may delete the set-aside records that this peer also holds.
+   */
   protected override get peerLog(): PeerLog | null {
     const source = this.parts.machine.view.catchUpSource;
     if (source === null || source.last.log === null) return null;
@@ -182,7 +192,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
         sender: this.sender,
         outline: view.outline,
         first: view.first,
-        // A node is suspect if it is foreign, or if its log differs from the master's.
+        // A suspect node gives no records to another node's repair. Only a secondary can be suspect, by being
+        // foreign or by differing from the master.
         isSuspect: false,
       }),
       ask: (_, message) => broker.sendControl(message),
@@ -233,8 +244,10 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
       case 'wake':
         return this.wakeAfter(effect.afterMs);
       case 'took':
+        // The core has accepted only the first `count` entries of a request with several appends.
         return requests.took(effect);
       case 'load':
+        // The core needs records from the store for a request.
         return requests.load(effect);
       case 'reply':
         return pending.reply(effect);
@@ -252,8 +265,9 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   /**
-   * Asks the broker whether this process still holds the lock, and tells the core if it does. A call is
-   * ignored while an earlier one is pending, because the core asks again with each tick.
+   * Asks the broker whether this process still holds the lock, and tells the core if it does. The event
+   * repeats `round`, so that the core knows which of its questions was answered. A call is ignored while an
+   * earlier one is pending, because the core asks again with each tick.
    */
   private async confirmLock(round: number | undefined): Promise<void> {
     if (this.isConfirming) return;

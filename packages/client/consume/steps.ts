@@ -61,6 +61,7 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
   let streamEnd = 0;
   const close = (): Step => {
     const seq = open.at(-1)?.seq ?? 0;
+    // `isInput` removes only bookkeeping. The node has already applied the filter.
     const entries = open.splice(0).filter(isInput);
     return { entries, seq, token, lastInput: entries.at(-1)?.seq ?? 0 };
   };
@@ -88,14 +89,17 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
 type Advance = (TailEvent & { readonly type: 'entry' }) | TailProgress;
 
 /**
- * Yields the tail's entries and progress events. A trim counts as progress if it has removed only
- * bookkeeping, or if it precedes the first event on the first connection of a reader with `isOldest`. Every
- * other reset throws a `ConsumerError`.
+ * Yields the tail's entries and progress events, and handles its resets. A *reset* says that the tail cannot
+ * continue at the next seq, because entries were trimmed or truncated, or the log was replaced.
+ *
+ * A trim counts as progress if it has removed only bookkeeping, or if it precedes the first event on the
+ * first connection of a reader with `isOldest`. Every other reset throws a `ConsumerError`.
  */
 async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Advance, void> {
   const { name, input, after } = source;
   let seq = Number.parseInt(after, 10);
   let maySkipTrimmed = source.isOldest;
+  // The tail calls `onResume` when it reconnects.
   const onResume = (): void => {
     maySkipTrimmed = false;
   };

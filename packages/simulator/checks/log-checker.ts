@@ -5,15 +5,16 @@
  * visible seq, and so on). It does not depend on the machines' algorithms.
  *
  * Logs are compared within one log and branch. A record is identified by (index, epoch, reign), and a commit
- * belongs to the identity that the committing node follows. The rules are (see also README.md):
+ * belongs to the identity that the committing node follows. README.md lists all rules. The main ones
+ * that are checked here are:
  *
  * - S1: Two logs with the same (index, epoch, reign) hold the same record there, after the same predecessor.
  * - S2: Seqs have no gaps, and every visible record is durable. A node deletes or hides only entries that a
  *   request has trimmed (trim-book.ts). It deletes them only once its disk knows them as committed, and its
  *   first retained seq does not move back.
  * - S3: An acknowledgement names at least `w` nodes. Each has held the record durably, in the store that it
- *   last reported to the master. If a master answers a timed-out append with `stored: true`, its disk has
- *   the entry.
+ *   last reported to the master. If a master answers a timed-out append with `stored: true`, its disk has the
+ *   entry.
  * - S4: A new leader has every record that was committed in earlier epochs.
  * - S5: No log holds an id twice, unless a trim has expired the id.
  * - S6: A process never moves its commit back, and each epoch has one master. No disk truncates a record that
@@ -24,7 +25,8 @@
  * - transfer: The successor in a leadership transfer has held the master's last record.
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
  *
- * guarantee-ledger.ts says which rules remain when a run has lost its guarantee. Many rules are skipped once
+ * A run loses its *guarantee* at a force, or at a fault that the log need not survive, such as the loss of
+ * most stores. guarantee-ledger.ts says which rules remain then. Many rules are skipped once
  * `ledger.hasNoRollback` is false, which means that a disk was rolled back and has forgotten its votes and
  * acks.
  */
@@ -252,6 +254,7 @@ export class LogChecker implements Watcher {
     this.committed.check(process, this.ledger.hasNoRollback);
     this.checkFirstSeq(process);
     if (this.ledger.hasNoRollback) {
+      // Neither the head nor the commit may lie inside a unit (rule U2).
       checkBoundary(process, 'head', process.head);
       checkBoundary(process, 'commit', process.shown.commit);
     }
@@ -351,6 +354,7 @@ export class LogChecker implements Watcher {
 
   /** Checks that a node truncates only for a sender of its own log, or of a later branch of that log (S8). */
   private checkTruncation({ node, disk }: SimProcess, message: WireMessage, effects: readonly { do: string }[]): void {
+    // `diverged` is the answer to a fetch if the sender's log differs from this node's.
     if (message.type !== 'diverged' || !effects.some((effect) => effect.do === 'truncate')) return;
     const { identity } = this.trackedOf(disk).outline;
     if (!isPrefixOf(identity, message.log))
@@ -361,6 +365,7 @@ export class LogChecker implements Watcher {
   private checkRemoved({ node }: DiskModel, { control }: LogRecord, outline: OutlineView): void {
     const removed = outline.newestConfiguration().members?.removed ?? [];
     if (control?.control !== 'members' || removed.length === 0) return;
+    // `nodes` includes the master, and is present only if any node may lead.
     const nodes = control.nodes ?? control.members;
     const back = removed.find((each) => nodes.includes(each) && !this.admitted.has(each));
     if (back !== undefined)
@@ -373,6 +378,7 @@ export class LogChecker implements Watcher {
   private checkId(disk: DiskModel, record: LogRecord, { ids, outline }: TrackedDisk): void {
     if (record.id === null) return;
     const there = ids.get(record.id);
+    // The trims up to this record have expired the ids of the entries below the seq `idsFromAt`.
     if (there !== undefined && this.ledger.hasNoRollback && there.seq >= outline.idsFromAt(record.index))
       throw new Violation(
         'S5',

@@ -51,9 +51,9 @@ export class Raft implements RaftNode {
   }
 
   /**
-   * Whether this node must hold the lock to campaign or to lead. In a log whose promotable nodes use
-   * pre-votes, a leader or a nominated node is backed by a majority and needs no lock. A sole voter always
-   * needs the lock, because no other voter backs it.
+   * Whether this node must hold the lock to campaign or to lead. A promotable node uses pre-votes
+   * (`hasPreVotes`), unless QUORUM_APPEND=false. As a leader or a nominated node, it is then backed by a
+   * majority and needs no lock. A sole voter always needs the lock, because no other voter backs it.
    */
   get needsLock(): boolean {
     const { hasPreVotes, isNominated, log } = this.state;
@@ -105,8 +105,9 @@ export class Raft implements RaftNode {
   becomeCandidate(campaign: Campaign): void {
     this.phase = new Candidate(this, campaign);
     this.state.counters.electionsStarted += 1;
-    // Restarted in-memory members get their votes back only from a master that has held the lock without a
-    // break. So the campaign's lock is recorded (members/readmission.ts).
+    // A master may give restarted in-memory members their votes back only if no standby can have been elected
+    // since this campaign. Holding the same lock throughout proves that, so the campaign's lock is recorded
+    // (members/readmission.ts).
     this.state.readmission.recordVoteRequest(campaign.epochId.epoch);
   }
 
@@ -135,9 +136,9 @@ export class Raft implements RaftNode {
     if (force.keepsLock(step.now)) return standby;
     // A superseded standby does not campaign, and its node is about to become a secondary.
     if (hasPreVotes) standby.isSuperseded = true;
-    // A leader that has only just regained the lock keeps it, because the rival has had its chance to take
-    // it. The lock is also kept with QUORUM_APPEND=false, where its next holder would lead without votes and
-    // erase this node's entries.
+    // `hasLedUnderLock` is false if the leader has only just regained the lock. It then keeps the lock,
+    // because the rival has had its chance to take it. The lock is also kept with QUORUM_APPEND=false, where
+    // its next holder would lead without votes and erase this node's entries.
     else if (leader.hasLedUnderLock && settings.quorumAppend) this.releaseLock(step);
     return standby;
   }
@@ -169,7 +170,10 @@ export class Raft implements RaftNode {
     if (this.phase.name === 'candidate') this.becomeStandby(step);
   }
 
-  /** Releases the lock if the phase has made no progress for a long time (election/lock-yield.ts). */
+  /**
+   * Releases the lock if the phase has made no progress for a long time (election/lock-yield.ts). Another
+   * master that waits for the lock may be the only one that can be elected or can commit.
+   */
   tickLock(random: number, step: Step): void {
     const { state, phase } = this;
     const isOutnumbered = state.isOutnumbered(step.now);

@@ -112,7 +112,9 @@ export class BackupSource {
     if (since !== null && !outline.has(since)) return { refused: 'parted' };
     if (since !== null && since.index < baseIndex) return { refused: 'trimmed' };
     const from = since?.index ?? baseIndex;
+    // An increment may begin beyond the commit index that this node knows. It then has no records.
     const last = Math.max(committed, from);
+    // `next` is the first record of the hole that the repair has not fetched yet.
     const rangeHasHole = store.damage.holes.some((hole) => hole.last > from && hole.next <= last);
     if (rangeHasHole) throw repairingFault(store.losses.join('; '));
     const { index, seq, epoch } = this.positionAt(last);
@@ -160,6 +162,8 @@ export class BackupSource {
       const startedAt = performance.now();
       const { durableIndex } = this.parts.store;
       const frames = await this.frames(index + 1, last);
+      // A checksum is the running CRC of the log up to a record. If a chunk does not continue the previous
+      // chunk's checksum, records were replaced between the two reads.
       if (frames.runningBefore !== checksum) throw new Error(`the log changed below record ${index + 1}`);
       index = frames.lastIndex;
       checksum = frames.running;
@@ -168,7 +172,8 @@ export class BackupSource {
       if (isLogIdle) continue;
       await this.pause(Math.min(PAUSE_FACTOR * (performance.now() - startedAt), PAUSE_MS_MAX));
     }
-    // A truncation may have replaced the records since they were read.
+    // No later chunk checks the last chunk, so the store's checksum must show that no truncation has replaced
+    // its records.
     if (checksum !== (await this.parts.store.checksumAt(last))) throw new Error(`the log changed below record ${last}`);
     const end = this.positionAt(last, checksum);
     yield encodeEnd({ records: last - after.index, entries: end.seq - after.seq, end });

@@ -6,7 +6,8 @@
  *
  * A read scans a segment from a *read point*: the known offset and checksum of a frame
  * (format/read-points.ts). The end of each hole is made a read point, so that the records after the hole stay
- * readable.
+ * readable. A segment's `generation` rises when the segment is truncated or split, or its read points are
+ * discarded. Positions that were found before that may be invalid.
  *
  * Holes are known only in memory. After a restart, the open, a read or the scrub finds them again.
  */
@@ -107,13 +108,14 @@ export class Holes {
   get losses(): readonly string[] {
     const { outline, indexes } = this.parts;
     if (this.open.length === 0) return [];
+    // The id and stream indexes have all postings up to `completeTo`. A hole whose postings are missing must
+    // not be dropped, because the ids and stream versions of its entries could then be used again.
     const droppable = Math.min(this.trimmedIndex, indexes.completeTo);
     const holes = this.open.filter(({ after }) => after.index > droppable);
     const first = holes[0];
     const last = holes.at(-1)?.after.index ?? 0;
     if (first === undefined) return [];
     const more = holes.length > 1 ? ` and further records up to entry ${outline.seqAt(last)}` : '';
-    // A force is suggested only if the records before the damage include a configuration.
     const canForce = outline.findConfiguration(first.before.index).members !== null;
     const force = canForce ? ', or give up the entries from the damage on (rlog force)' : '';
     const trim =
@@ -176,6 +178,7 @@ export class Holes {
   move(holes: readonly OpenHole[], bytes: number): void {
     const moved = (position: ScanPosition): ScanPosition => ({ ...position, offset: position.offset - bytes });
     for (const hole of holes) {
+      // The two holes in `joined` still have the old segment and offsets.
       delete hole.joined;
       const segment = this.parts.log.segmentOf(hole.after.index);
       Object.assign(hole, { segment, before: moved(hole.before), after: moved(hole.after) });
@@ -239,6 +242,9 @@ export class Holes {
   /**
    * Verifies the segment's records after `index`, and skips known holes. New damage becomes a hole if it
    * qualifies, and otherwise rejects. Resolves with false if `pace` has stopped the work.
+   *
+   * If the segment's generation changes meanwhile, the remaining parts are skipped, and the result is still
+   * true.
    */
   async verify(
     segment: Segment,

@@ -112,8 +112,9 @@ export class Scrub {
       await writeBase(disk, baseAt(log.base, outline, indexes.ids.salt));
       names.push(BASE);
     }
-    // These three calls check and renew consumers.json, controls.json and the spare copy of base.json. They
-    // are given `disk`, so that they read the files from the disk and not from the page cache.
+    // These three calls check and renew the spare copy of base.json, consumers.json and controls.json, in
+    // that order. They are given `disk`, so that they read the files from the disk and not from the page
+    // cache.
     await keepSpare(disk);
     await dropping.keepConsumers(log.base.index, disk);
     safeguards.update(disk);
