@@ -129,7 +129,7 @@ async function dispatch(args: readonly string[], host: Host): Promise<number> {
   return command.start(others, host);
 }
 
-/** Returns the command's name, which follows any leading options and their values, and all other arguments. */
+/** Separates the command's name from the other arguments. Options and their values may precede the name. */
 export function splitCommand(args: readonly string[]): { name: string | undefined; others: string[] } {
   let at = 0;
   while (args[at]?.startsWith('-')) at += WITH_VALUE.includes(args[at] ?? '') ? 2 : 1;

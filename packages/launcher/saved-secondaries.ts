@@ -37,8 +37,9 @@ async function countSecondaries(dataDir: string): Promise<number> {
   const present = (await readdir(dataDir)).filter((name) => secondaryNumber(name) > 0);
   const folders = ['master', ...present].map((name) => join(dataDir, name));
   if (!(await hasRunBefore(dataDir, folders))) return Math.max(SECONDARIES_DEFAULT, ...present.map(secondaryNumber));
-  // `members` omits the master that wrote the configuration. In a cluster of promotable nodes, that master may be
-  // named `secondary-N`. Only such a cluster has the complete list `nodes`, which is therefore preferred.
+  // `members` omits the master that wrote the configuration. In a cluster of promotable nodes, that master
+  // may be named `secondary-N`. Only such a cluster has the complete list `nodes`, which is therefore
+  // preferred.
   const { members = [], nodes = members, removed = [] } = (await newestConfiguration(folders)) ?? {};
   const notRemoved = present.filter((name) => !removed.includes(name));
   return Math.max(0, ...[...nodes, ...notRemoved].map(secondaryNumber));

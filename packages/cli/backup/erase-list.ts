@@ -70,7 +70,9 @@ function replacementIn({ line, text }: Line): [number, Replacement] {
   return [seq, { line, id, message, headers: (headers ?? undefined) as Replacement['headers'] }];
 }
 
-/** Returns whether the headers are valid as given, and still valid once the erasure has added its own header. */
+/**
+ * Returns whether the headers are valid as given, and still valid once the erasure has added its own header.
+ */
 function areValidHeaders(headers: unknown): boolean {
   return headersFault(headers) === null && headersFault({ ...(headers as object), [ERASED_HEADER]: 'true' }) === null;
 }

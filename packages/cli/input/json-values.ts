@@ -49,7 +49,8 @@ function skipText(chunk: Uint8Array, from: number): number {
     const byte = chunk[at];
     if (byte === QUOTE || byte === LINE_FEED) break;
     if (byte !== BACKSLASH) continue;
-    // The escaped byte is skipped too, unless it is the chunk's last byte or a line feed, which must be counted.
+    // The escaped byte is skipped too, unless it is the chunk's last byte or a line feed, which must be
+    // counted.
     if (at + 1 === last || chunk[at + 1] === LINE_FEED) break;
     at += 1;
   }

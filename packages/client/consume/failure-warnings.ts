@@ -15,7 +15,7 @@ const ERROR_LENGTH_MAX = 500;
 export interface Failure {
   readonly entries: readonly Entry[];
   readonly error: unknown;
-  /** What the consumer did next, such as "scheduled a retry". The warning may come seconds later. */
+  /** The consumer's next action, such as "scheduled a retry". The warning may come seconds later. */
   readonly sequel: string;
 }
 

@@ -13,11 +13,11 @@ import { checkStreamName } from '../read/stream-info';
  * default, the input is the whole log, without the position and fence entries of consumers.
  */
 export interface Input {
-  /** Only the entries of this stream. */
+  /** Selects the entries of this stream. */
   readonly stream?: string | undefined;
-  /** Only the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
+  /** Selects the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
   readonly prefix?: string | readonly string[] | undefined;
-  /** Only the entries that have one of these types. The list may have up to 32 types. */
+  /** Selects the entries that have one of these types. The list may have up to 32 types. */
   readonly types?: readonly string[] | undefined;
 }
 

@@ -2,7 +2,7 @@
 import { Outages } from '../transport/outages';
 
 /**
- * What a consumer or a subscription is doing. None of the states means that it has caught up; use
+ * The activity of a consumer or a subscription. None of the states means that it has caught up; use
  * `caughtUp()` to learn that.
  *
  * - `starting`: it is finding its position, or no node has answered yet.

@@ -7,12 +7,13 @@ import type { Names } from '../options';
  * serves a filter, so the node scans the log.
  */
 export interface Filter {
-  /** Only the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
+  /** Selects the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
   readonly prefix?: string | readonly string[] | undefined;
-  /** Only the entries that have one of these types. The list may have up to 32 types. */
+  /** Selects the entries that have one of these types. The list may have up to 32 types. */
   readonly types?: readonly string[] | undefined;
   /**
-   * Only the entries that have all these headers, with exactly these values. Up to 32 headers may be given.
+   * Selects the entries that have all these headers, with exactly these values. Up to 32 headers may be
+   * given.
    */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** If false, the position and fence entries that consumers write are omitted. The default is true. */

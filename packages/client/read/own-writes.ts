@@ -40,7 +40,7 @@ interface Ways {
   readonly timeoutMs: number;
 }
 
-/** What a node's state means for a read that should show the write. */
+/** A node's state, and its meaning for a read that should show the write. */
 interface Coverage extends NodeState {
   /** A read at this node would cover the write. */
   readonly shows: boolean;

@@ -25,8 +25,8 @@ import { checkStart } from './start';
 /** The options of `read()`. */
 export interface ReadOptions extends CallOptions, Filter {
   /**
-   * Only the entries of this stream. If the range includes a trimmed entry of the stream, the read fails with
-   * `trimmed`. Pass `fromVersion: 'oldest'` to read only the retained entries.
+   * Selects the entries of this stream. If the range includes a trimmed entry of the stream, the read fails
+   * with `trimmed`. Pass `fromVersion: 'oldest'` to read only the retained entries.
    */
   readonly stream?: string | undefined;
   /** `'desc'` reads the newest entry first. The default is `'asc'`. */

@@ -21,7 +21,7 @@ const TIMEOUT_MS = 10_000;
  */
 const WRITES_MAX = 29;
 
-/** What a session uses of its client. */
+/** The methods of the client that a session uses. */
 interface SessionClient {
   append(message: string, options?: AppendOptions): Promise<Receipt>;
   read(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void>;

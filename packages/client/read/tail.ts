@@ -87,7 +87,7 @@ export interface TailOptions {
    * `fromTime`. Prefer a token, with which the tail also notices entries that were replaced meanwhile.
    */
   readonly after?: string | number | undefined;
-  /** Only the entries of this stream. `from` then defaults to 1. */
+  /** Selects the entries of this stream. `from` then defaults to 1. */
   readonly stream?: string | undefined;
   /**
    * If true, only committed entries are yielded, which no failover can discard. The default is true with

@@ -107,7 +107,9 @@ export function isMaster({ role, stale }: NodeState): boolean {
   return stale === 'no-quorum' || (role === 'master' && stale === null);
 }
 
-/** Whether a request that was sent at `askedAt` is at least as recent as the recorded one, if there is any. */
+/**
+ * Whether a request that was sent at `askedAt` is at least as recent as the recorded one, if there is any.
+ */
 function supersedes(askedAt: number, recorded: { readonly askedAt: number } | undefined): boolean {
   return recorded === undefined || askedAt >= recorded.askedAt;
 }

@@ -85,7 +85,7 @@ function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly
           />
         )),
       )}
-      {/* The wire from the exchange to a queue works even if the node is down. `slice` omits the node's point. */}
+      {/* The wire to a queue works even if its node is down, so `slice` omits the point of the node. */}
       {layout.others.map(({ id }) => (
         <polyline
           key={id}

@@ -251,7 +251,8 @@ export class Admission {
   /**
    * Rejects the request if its write concern exceeds the number of nodes, and returns whether it was
    * rejected.
-   * @param storedField Has `stored: true` if the answer should say that an earlier attempt stored the entries.
+   * @param storedField Has `stored: true` if the answer should say that an earlier attempt stored the
+   * entries.
    */
   private refuseConcern(event: Append | Await, storedField: { readonly stored?: true }, step: AdmissionStep): boolean {
     const unsatisfiable = this.master.unsatisfiable(event.writeConcern);

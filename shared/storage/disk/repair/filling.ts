@@ -160,7 +160,8 @@ export class Filling {
     });
     const areIntact = parts.every(({ to, records }) => records.at(-1)?.index === to.index && records.every(this.fits));
     const isPartlyDamaged = stillDamaged.length > 0 && parts.length > 0;
-    // The intact frames in a widened hole lie at the wrong offset (see `widen`), so they must stay in the hole.
+    // The intact frames in a widened hole lie at the wrong offset (see `widen`), so they must stay in the
+    // hole.
     if (hole.isWidened || !isPartlyDamaged || !areIntact) return false;
     if (isOriginal) for (const { from, frames } of parts) await patch(segment, from.offset, frames);
     for (const { records } of parts) indexes.fill(this.kinded(records));
