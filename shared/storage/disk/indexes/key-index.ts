@@ -555,8 +555,8 @@ export class KeyIndex {
   }
 
   /**
-   * Returns the blocks of the other runs that may hold the key of the current lookup. The cache fetches them
-   * together with a missing block, because a read request will need them next.
+   * Returns the blocks of the other runs that may hold the key of the current lookup. For a read request,
+   * which will need them next, the cache fetches them together with a missing block.
    */
   private blocksInOtherRuns(own: SortedRun): RunBlock[] {
     const blocks: RunBlock[] = [];
