@@ -46,7 +46,7 @@ Example:
       const entries = await entriesFrom(selection, allowStale, context);
       for await (const text of linesOf(entries, from === null && stream === null, context)) await write(text);
     };
-    // A *sink* is standard output, a pipe or a device, which is written directly.
+    // A *sink* is standard output, a path such as `/dev/fd/3`, a pipe or a device. It is written directly.
     const written = (await isSink(path))
       ? writeThrough({ path, overwrite }, host, copy)
       : writeNewFile({ path, overwrite }, ({ file }) => copy((text) => file.writeFile(text)));

@@ -42,7 +42,7 @@ Examples:
       );
     const purge = values['--purge'];
     const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before, ...(purge && { purge }) });
-    // If the trim takes long, `Waits` tells the user why it has not committed.
+    // If the trim takes long because no master answers or accepts appends, `Waits` tells the user so.
     const trimmed = await new Waits(context).changed(trim);
     const purged = purge ? ` The entries before ${before} are purged from every member's disk.` : '';
     await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.${purged}`);

@@ -200,8 +200,8 @@ export class AppendRequest {
     else await reply.eachLine(collect);
     const unread = lines.slice(this.linesRead);
     const [first = cutOffError(reply.baseUrl, new Error('the answer lacks lines'))] = unread;
-    // The copy has no answer for the next line, so it fails as a whole. `failedCopy` decides whether the
-    // original keeps waiting.
+    // If the copy's answer to the next line is missing or a retriable error, the copy fails as a whole.
+    // `failedCopy` decides whether the original keeps waiting.
     if (isTransient(first)) throw first;
     const isNew = unread.every((line) => !(line instanceof RlogError || line.repeated));
     // A line with a retriable error gives the original more time, because it may still get a different
