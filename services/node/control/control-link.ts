@@ -261,8 +261,8 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
 
   /**
    * Returns the longest delay between the first attempts to reconnect, or null for the normal backoff. A
-   * promotable master is replaced after `disconnectTimeoutMs`, so the delays of its first `QUICK_RETRIES`
-   * attempts add up to that time at most.
+   * promotable master can be replaced once it has been disconnected for `disconnectTimeoutMs`, so the delays
+   * of its first `QUICK_RETRIES` attempts add up to that time at most.
    */
   protected override quickRetryMs(): number | null {
     const { disconnectTimeoutMs: timeoutMs } = this.options;

@@ -89,7 +89,7 @@ export type SecondaryEffect =
   | { readonly do: 'stopConsuming' }
   /**
    * Send what is buffered, end the session, and connect again after a pause. The node does so when it meets a
-   * master whose log it cannot follow.
+   * master or candidate whose log it cannot follow.
    */
   | { readonly do: 'withdraw' }
   /**

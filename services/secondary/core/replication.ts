@@ -185,9 +185,9 @@ export class Replication {
   becomeReady(out: SecondaryEffect[]): void {
     const { applied, matchesMaster } = this.view;
     const { log, master } = this.parts;
-    // The node has caught up once it holds the head that the master first announced after the node connected,
-    // or after a new epoch began. `reaches` returns true only in the call that first finds that, so
-    // `isReadyDue` remembers the result.
+    // The node has caught up once it holds the head that the master first announced after the node connected.
+    // A new epoch replaces that target only if the node has not reached it yet. `reaches` returns true only
+    // in the call that finds the target reached, so `isReadyDue` remembers the result.
     if (matchesMaster && log.trimPoint.isSaved && master.reaches(applied, log.durableIndex)) this.isReadyDue = true;
     if (!this.isReadyDue || !this.view.ready) return;
     this.isReadyDue = false;
