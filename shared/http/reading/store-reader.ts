@@ -43,8 +43,8 @@ export class StoreReader implements LogReader {
     /** Called for each read that meets a damaged record. */
     private readonly onDamage: (error: StorageError) => void = () => undefined,
     /**
-     * Describes this node's log if it differs from its master's log, and returns null otherwise. The owner
-     * must call `moved` when the result changes.
+     * Describes this node's log if its master has another log, and returns null otherwise. The owner must
+     * call `moved` when the result changes.
      */
     readonly foreign: () => ForeignLog | null = () => null,
     readonly staleness: () => Staleness | null = () => null,

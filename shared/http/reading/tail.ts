@@ -63,8 +63,8 @@ export interface EntryTailsOptions {
   /** A client that takes nothing for this long is cut off. */
   readonly stalledMs?: number;
   /**
-   * How long a tail waits before it resets a client that has resumed with a plain seq beyond the head. The
-   * client may have read that entry at the master, before this node has heard of it.
+   * How long a tail waits before it resets a client that has resumed with a plain seq. The client may have
+   * read that entry at the master, before this node has heard of it.
    */
   readonly seqGraceMs?: number;
   readonly readersMax?: number;

@@ -347,7 +347,7 @@ function peersOf({ outline, node }: RepairFacts): string[] {
 }
 
 /**
- * Builds the probe or fetch for a question. The other node answers only if its log has the record that
+ * Builds the probe or fetch for a question. The other node sends records only if its log has the record that
  * `expects` identifies. That is the first wanted record and not the last, so that a node whose log ends
  * inside the hole can help too.
  */

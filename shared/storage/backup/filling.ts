@@ -101,7 +101,7 @@ export class Filling implements RecordSink {
         { control: 'members', voters: [self], members: [] },
       ]);
     else if (lastEpoch <= epoch)
-      // `epoch` is a number of the former log, so the new log must be in `epoch + 1` before it takes the
+      // Epoch numbers are one higher in the new log, so it must be in `epoch + 1` before it takes the
       // records. The converted snapshot has only the epochs with entries. If the backup begins in an epoch
       // that had no entry yet, that epoch has to be started here.
       await this.append([
@@ -153,9 +153,8 @@ export class Filling implements RecordSink {
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
     const { store, trim } = this;
     if (idsFrom !== undefined) {
-      // The new trim record also covers the entries that the snapshot replaces. It keeps two facts of the
-      // former trim: the seq below which entries are purged, and the last trimmed seq that may have been a
-      // consumer's input.
+      // The new trim record also covers the entries that the snapshot replaces. It keeps the former trim's
+      // `purge`, and also its `lastInput` unless the snapshot reaches beyond that trim.
       const first = Math.max(trim?.first ?? 1, store.opened.seqAt(store.baseIndex) + 1);
       const lastInput = lastInputIn(trim ?? undefined, first);
       await this.appendControls([trimControl({ first, idsFrom, purge: trim?.purge ?? 1, lastInput })]);
