@@ -12,8 +12,8 @@
  *
  * `when(nemesis, condition, next, ms)` calls `next` once the condition holds, or after `ms` even if it does
  * not. `nemesis.cut` cuts a node off from the broker, and `world.allow` lets it connect again. `nemesis.lose`
- * kills a node and destroys its store, unless the run must keep that store. `world.broker.holder` is the node
- * that holds the lock, or null.
+ * kills a node and wipes or damages its store, but does nothing if the run must keep that store.
+ * `world.broker.holder` is the node that holds the lock, or null.
  */
 import { majority, nodeCount } from '#protocol/write-concern';
 import { isElected, leadingMaster, when } from '../checks/watching';

@@ -40,7 +40,7 @@ interface Nemesis {
   plan(ms: number, run: () => void): void;
   note(what: string, node: string): void;
   start(node: string): void;
-  /** Kills the node's process, if it is running. */
+  /** Kills the node's process if it is running, and wipes its store if that is in memory. */
   end(node: string): void;
   takeStore(node: string, how: 'wipe' | 'damage'): void;
 }

@@ -42,8 +42,7 @@ export function Listing({ view, node, address }: ListingProps) {
     isCancelled,
     run: (reader, report) => scan(reader, { from, stream, text, filter }, report),
   });
-  // The page may have been read before a trim or a truncation, so the rows that the node no longer has are
-  // hidden.
+  // The page may have been read before a trim, so rows outside the node's current range are hidden.
   const rows = page?.rows.filter(({ seq }) => seq >= node.first && seq <= node.applied) ?? [];
   // `older` is the seq at which the next older page starts, or 'none' or 'trimmed' if there is no such page.
   const older = page?.older;

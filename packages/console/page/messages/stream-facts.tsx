@@ -13,8 +13,7 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
   const { value, refusal } = useRead({
     node,
     subject: [stream],
-    // Each change of the revision repeats the read. `useClock` makes it change periodically even in an idle
-    // log.
+    // A changed revision repeats the read. `useClock` changes it periodically, even in an idle log.
     revision: `${node.first} ${node.commit} ${useClock()}`,
     async run(reader) {
       const info = await reader.stream(stream);
