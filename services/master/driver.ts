@@ -247,7 +247,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
         // The core has accepted only the first `count` entries of a request with several appends.
         return requests.took(effect);
       case 'load':
-        // The core needs records from the store for a request.
+        // The core needs records from the store for a request, or only asks to continue a large append.
         return requests.load(effect);
       case 'reply':
         return pending.reply(effect);

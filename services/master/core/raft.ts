@@ -52,8 +52,8 @@ export class Raft implements RaftNode {
 
   /**
    * Whether this node must hold the lock to campaign or to lead. A promotable node uses pre-votes
-   * (`hasPreVotes`), unless QUORUM_APPEND=false. As a leader or a nominated node, it is then backed by a
-   * majority and needs no lock. A sole voter always needs the lock, because no other voter backs it.
+   * (`hasPreVotes`). As a leader or a nominated node, it is backed by a majority and needs no lock. A sole
+   * voter always needs the lock, because no other voter backs it.
    */
   get needsLock(): boolean {
     const { hasPreVotes, isNominated, log } = this.state;

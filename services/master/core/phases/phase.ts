@@ -43,7 +43,7 @@ export type PhaseEvent =
    */
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }
-  /** `syncs` is the number of syncs that the store has completed. */
+  /** `syncs` is the store's `syncCount`, which rises while the store makes progress with a write. */
   | { readonly type: 'tickHeartbeat'; readonly syncs: number }
   /**
    * The tick of a node that may not campaign or announce yet (`canSend`). A standby may request pre-votes.

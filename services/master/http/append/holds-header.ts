@@ -39,8 +39,9 @@ export function readHoldsHeader({ headers }: IncomingMessage): ReadHolds {
 
 /**
  * Sets `Rlog-Token` to the resume token of the head, for a client that sends fail-stop requests
- * (order-header.ts). A token identifies an entry by its seq, its epoch and its log. So by replacing the seq,
- * the client can form a token for any entry of the head's epoch, and send it in `Rlog-Holds`.
+ * (order-header.ts). A token identifies an entry by its seq, its epoch and reign, and its log. So by
+ * replacing the seq, the client can form a token for any entry of the head's epoch, and send it in
+ * `Rlog-Holds`.
  */
 export function setHeadToken(ctx: Context, { reader }: Pick<MasterPort, 'reader'>): void {
   const position = reader.position();
