@@ -174,8 +174,8 @@ function waitMsFor(seen: readonly Coverage[], listed: number): number {
  * repeated without them. Any other error is rethrown.
  */
 function ignoreErrorOfWait(error: unknown, { seq }: Write): null {
-  // An ascending read with `minSeq` and without `from` is refused if the entry `minSeq` was trimmed. Here
-  // that entry is the client's write, which the caller has not asked for.
+  // An ascending read with `minSeq`, and without `from` or `stream`, is refused if the entry `minSeq` was
+  // trimmed. Here that entry is the client's write, which the caller has not asked for.
   const isOwnTrimmed = isRefusal(error, 'trimmed') && Number(error.problem.first) > seq;
   const isRefused = isRefusal(error, 'overloaded') || isRefusal(error, 'stale-node');
   if (isOwnTrimmed || isRefused || error instanceof TimeoutError) return null;

@@ -79,9 +79,9 @@ export class ReadRouter {
         if (hasLeft) return send(spec, attempt);
         const leftMs = spec.query?.timeoutMs;
         if (typeof leftMs !== 'number') throw error;
-        // This read has a deadline. The recorded failure sends its next attempt to another node. After a
-        // `TimeoutError`, the retry loop in nodes.ts tries again while time is left, and otherwise fails the
-        // call with that error.
+        // This request has a time limit. The recorded failure sends the next attempt to another node, if
+        // there is one. If the limit is the call's deadline, the retry loop in nodes.ts tries again after the
+        // `TimeoutError` while time is left, and otherwise fails the call.
         await pause(Math.min(leftMs, OUTAGE_PAUSE_MS), attempt.signal);
         this.nodes.recordFailure(attempt);
         throw new TimeoutError(error.message, false, error.problem);
@@ -102,8 +102,8 @@ export class ReadRouter {
     const { clock, cluster, liveness } = this.nodes;
     const since = clock.now();
     const search = searchForCurrentNode(cluster, { baseUrl, stale, served }, since);
-    // `stateOf` gives the result of the node's latest probe since a time: null if it failed, and undefined if
-    // there is no result.
+    // `stateOf` gives the node's latest state since a time: null if a probe failed, and undefined if there is
+    // no result.
     const hasFailed = (url: string): boolean =>
       cluster.stateOf(url, 'positions', since - FAILED_PROBE_EXPIRY_MS) === null;
     const unheard = (): string[] =>

@@ -332,9 +332,9 @@ export class Update<State> {
   /**
    * Backs off and reads the new entries, or throws `error` after the last attempt.
    *
-   * The first read is not linearizable, so a conflict may come from an entry that this read missed, and not
-   * from a rival writer. `wasStale` reports that possibility, and such a conflict does not count as an
-   * attempt. So if the states are unconfirmed, even the last conflict is followed by a read.
+   * The first read is normally not linearizable, so a conflict may come from an entry that this read missed,
+   * and not from a rival writer. `wasStale` reports that possibility, and such a conflict does not count as
+   * an attempt. So if the states are unconfirmed, even the last conflict is followed by a read.
    */
   private async afterConflict(error: ConflictError, lines: readonly BulkLine[]): Promise<void> {
     const { attempts = ATTEMPTS, signal, streams } = this.options;

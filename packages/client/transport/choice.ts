@@ -43,8 +43,7 @@ export function transportOf(given?: typeof fetch): Transport {
     if (through !== 'default') return through(url, draining(url, request));
     return byNode(url, request).catch(async (error: unknown) => {
       const { isUnsent, reason } = networkFailureOf(error);
-      // A request that may have been sent must not be repeated here. A refused connection points to a node
-      // that is down, and not to a missing certificate or lookup.
+      // A request that may have been sent must not be repeated here.
       if (!isUnsent || reason === 'ECONNREFUSED') throw error;
       // The application may have built an instance of Node's own Agent class with a certificate authority or
       // a DNS lookup, which the client cannot detect. If `fetch` connects where node:http could not, later

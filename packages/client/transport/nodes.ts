@@ -339,8 +339,8 @@ export class Nodes {
       const now = this.clock.now();
       const wasAbandoned = attempt.signal.aborted && !wasAborted;
       const wasOverdue = kind === 'prompt' && now - sentAt >= SUSPECT_AFTER_MS_MIN;
-      // A request is *abandoned* if its caller gives up before the answer. If it was overdue, that counts as
-      // a failure of its address, so that the next call starts elsewhere.
+      // If the caller has given up an overdue request, that counts as a failure of its address, so that the
+      // next call starts elsewhere.
       if (wasAbandoned && spec.baseUrl === undefined) cluster.recordUnanswered(hedge.baseUrl, now, wasOverdue);
       throw error;
     } finally {
