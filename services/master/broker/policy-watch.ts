@@ -126,8 +126,8 @@ function isTight([name, value]: Setting): boolean {
 }
 
 /**
- * Returns the limits to report for the rejected queue, which keeps the published appends that can never be
- * appended. By design, that queue drops its oldest messages beyond `REJECTED_BYTES_MAX`, so `drop-head` is
+ * Returns the limits to report for the rejected queue, which keeps copies of the messages that the master has
+ * rejected. By design, that queue drops its oldest messages beyond `REJECTED_BYTES_MAX`, so `drop-head` is
  * harmless. An `overflow` that refuses messages counts once the queue is nearly full, and a length limit
  * counts if it is tight. Every other limit always counts.
  */

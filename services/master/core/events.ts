@@ -202,8 +202,8 @@ export type MasterEvent =
   | { readonly type: 'busy'; readonly isBusy: boolean }
   /**
    * The periodic timer has fired. `reign` is a fresh random id for a campaign, and `random` is in [0, 1).
-   * `syncs` rises with each sync of the store, and with each step of the work before a sync. It shows a
-   * leader that a long write still makes progress.
+   * `syncs` rises with each sync of the store, and with each slice of a large unit that the store indexes. It
+   * shows a leader that a long write still makes progress.
    */
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember

@@ -55,8 +55,8 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   const { heard, foreigners } = listening;
   const configuration = log.outline.newestConfiguration().members;
   const isLeader = raft.phase.name === 'leader';
-  // A node describes its log only in a vote. So a candidate waits a limited time for the votes of reachable
-  // nodes.
+  // A node reports its log's voters only in a vote. So a candidate waits a limited time for the votes of
+  // reachable nodes.
   const awaitsLogReport = raft.phase.name === 'candidate' && raft.phase.awaitsLogReport(now);
   const heardNodes = heard.all(now);
   const best = heard.best(now, identity);

@@ -240,8 +240,8 @@ export class MasterMachine {
     const { firstSeq } = log;
     log.recordCommitSaved(event.hardState.commit, step.out);
     if (log.trimPoint.recordSaved(event.hardState)) step.out.push({ do: 'visible' });
-    // The saved trim point applies only if a master of this log's own branch has set it. Otherwise this log
-    // may hold different entries at those seqs, and would delete their only copy.
+    // This node gives up entries only if a master of this log's own branch has set the trim point. Otherwise
+    // this log may hold different entries at those seqs, and would delete their only copy.
     if (log.trimPoint.isOf(log.outline.identity)) log.followTrimPoint(step.out);
     if (log.firstSeq > firstSeq) this.raft.step({ type: 'trimmed' }, step);
     this.raft.step(event, step);
