@@ -137,9 +137,9 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Returns whether a reachable node has not yet described its log, which it does only in a vote. An
-   * operator's force waits for that description (forced-recovery.ts). A node may be unable to vote, so the
-   * wait ends after `unhealthyAfterMs`.
+   * Returns whether a reachable node has not yet reported its log's voters, which it does only in a vote. An
+   * operator's force waits for that report (forced-recovery.ts). A node may be unable to vote, so the wait
+   * ends after `unhealthyAfterMs`.
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
