@@ -74,9 +74,8 @@ export class Checkpoint {
       this.version = info.version;
       try {
         const own = await this.write([], position, signal, token);
-        // A change of the input since the position was stored can skip entries. `narrowerInput` is the stored
-        // input if it lacked entries of this input. `widerInput` is the stored input if it had entries that
-        // this input lacks.
+        // A change of the input since the position was stored can skip entries. If the input was widened,
+        // `narrowerInput` is the former input. If it was narrowed, `widerInput` is the former input.
         const widenedWarning = `skips the entries up to ${position} that its input ${message} has and ${narrowerInput} had not`;
         if (narrowerInput !== undefined) warn(name, options, widenedWarning);
         const narrowedWarning = `skips the entries after ${position} that its former input ${widerInput} has and ${message} has not`;
@@ -151,7 +150,7 @@ export class Checkpoint {
 
   /**
    * Returns the options for this instance's appends. With `skipsPauses`, the timeout does not count the time
-   * for which the application is paused.
+   * for which the application is paused, for example by a debugger or a blocked event loop.
    */
   private durably(signal: AbortSignal): OwnCallOptions & { readonly w: 'majority' } {
     return { w: 'majority', signal, timeoutMs: this.log.requestTimeoutMs, skipsPauses: true };

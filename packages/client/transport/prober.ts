@@ -14,7 +14,10 @@ import type { TransportRequest } from './transport';
  */
 export const PROMPT_RESPONSE_MS_MAX = 300;
 
-/** The kind of connection that a probe needs. */
+/**
+ * The kind of connection that a probe needs. `isFresh` replaces the pooled connections to the host. `isAlone`
+ * opens a connection for this probe only, and keeps the pooled connections even with `isFresh`.
+ */
 export type Connection = Pick<TransportRequest, 'isFresh' | 'isAlone'>;
 
 /** Sends a probe, and records its response in the cluster table. Rejects if no node responds. */
@@ -81,7 +84,8 @@ export class Prober {
         if (!this.inFlight.has(attempt)) return;
         // Null records a failed probe. `now` is still the time at which the probe was sent.
         this.cluster.record(url, null, now);
-        // The address has a silence until a node answers there. Its `failure` is null after a timeout.
+        // The cluster table keeps a `silence` record for the address until a node answers there. The record's
+        // `failure` is null after a timeout.
         const silence = this.cluster.silenceAt(url);
         if (silence !== undefined) silence.failure = attempt.signal.aborted ? null : networkFailureOf(error);
         // Raise the address's estimated response time only if the probe has timed out and no later probe was

@@ -47,7 +47,8 @@ export async function lastInputBelow(before: number, view: View, store: Store): 
 }
 
 function isInput(record: LogRecord): boolean {
-  // A record shows a consumer's position without parsing. A fence is recognized only by the entry's `type`.
+  // Bookkeeping is a consumer's position or a fence. The record has the position as a field, but recognizing
+  // a fence needs the entry's `type`, for which the bytes must be parsed.
   return !isBookkeeping(record) && !isBookkeeping(entryWithoutHeadersOf(record.bytes));
 }
 

@@ -12,7 +12,8 @@
  * - *Up*: The inbox is bound and consumed. A new session follows if the connection or an essential channel
  *   ends, or if a queue is deleted.
  * - *Resting*: The node has heard the master of another log, and has ended its session (`withdraw`). The next
- *   session first leaves the inbox to other processes, for longer each time.
+ *   session waits before it takes the inbox, so that another process can use the node id. The wait grows
+ *   with each consecutive withdrawal, up to a limit.
  *
  * A session that is up declares nothing, because a declaration waits for seconds after a broker is lost. It
  * only renews the inbox's binding, every few seconds while no broadcast arrives. The control exchange may
@@ -51,11 +52,15 @@ export interface ControlRole extends Omit<AdapterEvents, 'trace' | 'callbackThre
   up(): void;
   message(message: WireMessage, delivery: ConsumeMessage): void;
   /**
-   * The callbacks that only a master has. While they are present, other nodes are told to answer in the reply
-   * queue instead of the inbox (promotable-link.ts).
+   * The callbacks that only a master has. While they are present, a promotable node asks for answers in a
+   * separate queue of its own instead of the inbox (promotable-link.ts).
    */
   readonly leads?: {
-    /** Returns true if the master should stay with its broker even though it hears no other node. */
+    /**
+     * A node that hears no other node for long suspects that its broker is cut off, and may switch to another
+     * broker. Returns true if the master should stay regardless, because it can still commit or an operator
+     * waits for a force.
+     */
     worksAlone(): boolean;
     headersOf(message: WireMessage): Envelope['headers'];
   };
@@ -132,9 +137,9 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
   /**
    * Ends a role, after which messages are dropped until the next role attaches.
    *
-   * `close` closes the role's session. That normally happens in the background, because a close waits behind
-   * any pending declaration. It is awaited only if the role has no connection of its own (`isBorrowing`), in
-   * which case it closes the control session too.
+   * `close` closes the role's link. If that link has a connection of its own, this method does not wait for
+   * `close`, which could be held up by a pending declaration. If the link shares the control connection
+   * (`isBorrowing`), this method waits. A master's `close` then ends the control session too.
    */
   async detach(link: Pick<AmqpLink<unknown>, 'isBorrowing'>, close: () => Promise<void>): Promise<void> {
     const { isBorrowing } = link;
@@ -195,7 +200,8 @@ export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEven
    * unknown. An error of the broker does not reject.
    */
   async isLockFree(): Promise<boolean> {
-    // `repliesQueue` is the name of the lock.
+    // The lock is the exclusive queue `repliesQueue`. The name comes from its other use: a master with a
+    // fixed role receives the members' replies there.
     return (await this.probe(this.options.topology.repliesQueue, probeExclusive)) === 'none';
   }
 

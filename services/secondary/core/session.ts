@@ -8,7 +8,7 @@ import type { SecondaryEffect } from './events';
 
 /** Other code reads the fields, but only the methods change them. */
 export class Session {
-  /** The control queue is bound and consumed. */
+  /** The node's inbox is bound and consumed. */
   connected = false;
   /** Another process runs under this node id. */
   lockedOut = false;

@@ -47,6 +47,7 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const linearize = async (ctx: Context) => masterOrNone(secondary.masterUrl(), ctx);
   const { backups, reader } = secondary;
   const reads = addReadingRoutes(router, { role: 'secondary', reader, stopping, linearize, ...http.limits });
+  // The status `differs` means that this node's log differs from the master's.
   const differs = () => secondary.health().status === 'differs';
   addBackupRoute(router, { backups, reader, reads, linearize, differs, stopping });
   addConsoleRoutes(router, { self: secondary.node, report: () => secondary.report(), stopping, ...settings });

@@ -7,6 +7,10 @@
  * So a master that knows of no log, or only of an earlier branch, adopts a log once it has heard a majority
  * of the voters in that log's newest configuration. The settings or a force can also name the log.
  *
+ * A force begins a *branch*, and extends the log's identity, say from `a` to `a/b`. A node *follows* the
+ * branch once it has saved that identity, which it can learn from an announcement before it has any record of
+ * the branch. If the forced master is lost at that moment, the branch has followers but no records.
+ *
  * A parameter `own: Identity | null` is the identity of this master's log, or null if the master is blank.
  */
 import { extendsLog, type Identity, isPrefixOf } from '#protocol/identity';
@@ -109,9 +113,9 @@ export class HeardLogs {
   }
 
   /**
-   * Returns the most up-to-date log, which a force would fetch. If no node has a record of the branch `own`,
-   * the result is a log from which that branch began. Returns null if no node has reported records, or if the
-   * choice is ambiguous.
+   * Returns the report of the most up-to-date log, which a force would fetch. If no node reports a record of
+   * the branch `own` or of a later branch, the logs of earlier branches are compared instead. Returns null if
+   * no node has reported such records, or if the choice is ambiguous.
    */
   best(now: number, own: Identity | null): HeardLog | null {
     const candidates = this.candidates(now, own);
@@ -125,9 +129,10 @@ export class HeardLogs {
   /**
    * Returns the identity that a force continues, or null if no node has a log.
    *
-   * That is normally the identity of the log that `best` returns. But a node may have followed a later branch
-   * of that log without getting any of its records, and would refuse a force that bypasses that branch. The
-   * newest such branch is then returned, unless the reported branches are foreign to each other.
+   * That is normally the identity of the records in the `best` log, say `a`. But some node may follow a
+   * branch `a/b` that has no records. A force from `a` would begin `a/c`, which is foreign to that node. So
+   * the result is the latest reported branch, `a/b`, and the force begins `a/b/c`. If the reported branches
+   * are foreign to each other, the result remains `a`.
    */
   toForce(now: number, own: Identity | null): Identity | null {
     const held = this.best(now, own)?.end.log ?? own;
@@ -184,9 +189,9 @@ function identitiesOf(all: readonly HeardLog[], own: Identity | null): readonly 
 }
 
 /**
- * Returns whether a majority of the log's voters follows `identity`. A node counts only if it still runs with
- * the store that the configuration names. This master counts too if it is a voter. The voters are those that
- * the most up-to-date follower reports.
+ * Returns whether enough voters follow `identity` for this master to adopt it. That takes a majority of the
+ * voters that the most up-to-date follower reports. A node counts only if it still runs with the store that
+ * the configuration names. This master counts too if it is a voter.
  */
 function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter): boolean {
   const holders = all.filter(({ log }) => log === identity);
@@ -194,10 +199,17 @@ function hasMajority(all: readonly HeardLog[], identity: Identity, self: Voter):
   if (first === undefined) return false;
   const { voters, end } = others.reduce((best, each) => (isAtLeastAsUpToDate(best.end, each.end) ? best : each), first);
   const hasFollowed = (voter: Voter) => holders.some((holder) => sameVoter(holder, voter));
-  // A follower that has no record of the branch yet reports the voters from before the force. If most of
-  // those voters have not followed the branch, they can still continue the former log. Adopting the branch
-  // could then leave no node that can be elected. The exception for a single voter lets this master adopt the
-  // branch if it is that voter itself.
+  // If even that follower has no record of the branch, `voters` is the configuration from before the force.
+  // The branch is then not adopted while a majority of those voters has not followed it, because that
+  // majority can still elect a master in the former log.
+  //
+  // For example, the voters are this master, s1 and s2. Only s2 has heard of a branch, and the forced master
+  // is gone. This master and s2 would count as a majority, so this master would adopt the branch and pass it
+  // to s1 with its vote request. All three would then follow a branch whose configuration none of them has,
+  // and none could be elected.
+  //
+  // A single voter is exempt. If this master was the only voter, there is no other voter to draw away from
+  // the former log, and one follower's report is enough.
   const formerLogCanContinue =
     end.log !== identity && voters.length > 1 && isMajority(voters, (voter) => !hasFollowed(voter));
   return !formerLogCanContinue && isMajority(voters, (voter) => sameVoter(voter, self) || hasFollowed(voter));

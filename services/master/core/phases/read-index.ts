@@ -19,8 +19,8 @@ export function beginRead(state: MasterState, leadership: Leadership, request: n
   if (!state.membership.hasEnoughVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
-  // After the reply, the HTTP route waits until `head` is committed. Unless the records up to there are
-  // marked as awaited, the master may hold their replication back until the next tick.
+  // After the reply, the HTTP route waits until `head` is committed. The master batches records that nobody
+  // waits for until its next tick, which would delay this read. So the read asks for prompt replication.
   leadership.awaitOthers(state.log.durableIndex);
 }
 
@@ -35,8 +35,10 @@ export function answerReads(state: MasterState, { reads }: Leadership, step: Ste
   const hasAnswered = (voter: Voter, round: number): boolean =>
     sameVoter(voter, state.self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
   const isConfirmed = (round: number): boolean => isMajority(configuration.voters, (each) => hasAnswered(each, round));
-  // After the lock was lost and taken again, a round also shows that no other master was elected meanwhile.
-  // Restarted in-memory members can then get their votes back (members/readmission.ts).
+  // The rounds have a second use, which is unrelated to reads. If this master lost the lock and took it
+  // again, a standby may have been elected meanwhile. A confirmed round that began under the new lock rules
+  // that out. The master needs this proof before it makes restarted in-memory members voters again
+  // (members/readmission.ts).
   if (reads.takeLockConfirmation(isConfirmed)) state.readmission.trustLock();
   reads.release(isConfirmed, step.out);
   reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, () => unconfirmed(state, step), step.out);

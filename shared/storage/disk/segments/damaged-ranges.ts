@@ -3,8 +3,8 @@
  *
  * A *frame* is a header and a record. The header has a CRC of its own, and holds the *running CRC* of all
  * records up to this one. A `ScanPosition` lies between two frames: it has the index, the end offset and the
- * running CRC of the frame before it. A `FoundFrame` is an intact header, and also serves as the position
- * *after* its frame.
+ * running CRC of the frame before it. A `FoundFrame` describes an intact header. It extends `ScanPosition`,
+ * so its `offset` is where its frame *ends*, and it can be used as the position after that frame.
  *
  * It is not enough to resume at the next intact frame header. A disk can write a sector to the wrong place,
  * and the headers in such a *misplaced* sector are intact too. So the search collects all *chains* of
@@ -74,8 +74,9 @@ export async function damagedRangesIn(bytes: Buffer, start: ScanPosition, end: F
   const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
-  // If the next segment is lost, `end.index` comes from a later segment and is too high. The longest chain
-  // then reaches the end of the file, and no chain has a higher index.
+  // The scan derives `end.index` from the name of the next segment file that exists. If a file in between is
+  // lost, that index is too high, and the lost file's records would look like damage in this file. So
+  // `end.index` is distrusted if the longest chain reaches `end.offset` and no chain has a higher index.
   const endsFile = longest.end.offset === end.offset && chains.every((each) => each.end.index <= longest.end.index);
   const isEndUnknown = !Number.isFinite(end.index) || endsFile;
   // The last chain is chosen in this order: a chain that reaches `end` with the expected CRC, a chain that
@@ -111,8 +112,9 @@ export function seqBefore({ seq, kind }: Pick<FoundFrame, 'seq' | 'kind'>): numb
  * precede it. Chains that run past `end.index` are omitted, except for the chain at the start.
  */
 async function findChains(bytes: Buffer, start: ScanPosition, end: FramesEnd): Promise<Chain[]> {
-  // `foundIn` rejects a frame that reaches the end of the span, unless its index is `lastIndex`. If that
-  // index is unknown, the span is made one byte longer, so that the last frame of the file is still accepted.
+  // `foundIn` lets only the frame with the index `lastIndex` end exactly at the span's end. If `end.index` is
+  // unknown (infinite), no frame has that index, and the file's last frame would be rejected. One extra byte
+  // in the span prevents that.
   const span = { position: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
   const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
   for (const [frame, isIntact] of framesIn(bytes, start)) {

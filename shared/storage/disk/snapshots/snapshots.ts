@@ -89,8 +89,8 @@ export class Snapshots {
   }
 
   /**
-   * Removes the incoming snapshot after `IDLE_MS` without a piece, if it is incomplete or the log has reached
-   * its base.
+   * Removes the incoming snapshot after `IDLE_MS` without a piece, if the snapshot is incomplete or the log
+   * has reached the snapshot's base.
    */
   async removeUnused(): Promise<void> {
     const { file } = this;
