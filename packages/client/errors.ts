@@ -303,8 +303,9 @@ export function subjectOf(consumer: string): string {
 }
 
 /**
- * A consumer or a subscription has stopped, and `reason` says why. To learn which batches a consumer has
- * committed, read its position with `streamInfo`.
+ * A consumer or a subscription has stopped, and `reason` says why. The error has no `ids`, and a consumer's
+ * `stored` is always `'unknown'`. To learn which batches a consumer has committed, read its position with
+ * `streamInfo`.
  */
 export class ConsumerError extends RlogError {
   constructor(

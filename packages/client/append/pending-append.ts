@@ -16,6 +16,9 @@ export interface EntryFields {
   /**
    * The idempotency key, of up to 128 characters. By default the client generates a unique id. Pass your own
    * id if you want to repeat the append safely after your process restarts.
+   *
+   * If the id belongs to an entry with another message, stream or type, the append fails with `id-conflict`.
+   * Headers are not compared, and the first ones stay.
    */
   readonly id?: string | undefined;
   /** The name of the stream to which the entry belongs. */
@@ -46,7 +49,8 @@ export interface AppendOptions extends BulkOptions, EntryFields {}
 export interface BulkOptions extends CallOptions {
   /**
    * How many nodes, including the master, must hold an entry before the call resolves. The default is the
-   * master's setting DEFAULT_W, except in `waitFor`, where it is `'majority'`.
+   * master's setting DEFAULT_W, which is `'all'` unless it was changed. In `waitFor`, the default is
+   * `'majority'`.
    */
   readonly w?: WriteConcern | undefined;
   /**

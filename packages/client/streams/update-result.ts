@@ -29,7 +29,10 @@ export interface UpdateSummary {
   readonly conflicts: number;
 }
 
-/** The result of `update`. */
+/**
+ * The result of `update`. `JSON.stringify` omits `states` and `snapshots`, unless the update had the option
+ * `start`.
+ */
 export interface UpdateResult<State = unknown, Stream extends string = string> extends UpdateSummary {
   /**
    * The state of each stream after the update, including the appended entries. Accessing it throws if the
