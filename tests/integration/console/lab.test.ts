@@ -8,6 +8,7 @@ import type { Call, FromWorker } from '#console/lab/play/calls';
 import { serveConsole } from '#launcher/lab';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
+import { eventually } from '#tests/support/eventually';
 import { ROOT } from '#tools/build';
 
 const BUILT = join(ROOT, 'dist', 'console');
@@ -126,7 +127,10 @@ testInBrowser.each([
   const { page } = await visit(`#lab?scene=${scene}`);
   await page.getByRole('button', { name: 'Slow motion' }).click();
   await page.getByText(/^Step \d of \d$/).waitFor();
-  expect(await page.locator('.flow').textContent()).toMatch(text);
+  // On a busy machine, the scene's bar can show the step as finished before the diagram does.
+  await eventually('the diagram shows the end of the step', async () =>
+    expect(await page.locator('.flow').textContent()).toMatch(text),
+  );
 });
 
 testInBrowser('the lab opens with an invitation, and Next finishes a step before it begins another', async () => {
