@@ -8,9 +8,11 @@ import type { MASTER_FIELDS } from './config';
 export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
   ...NODE_TEXTS,
   SECONDARIES: {
-    does: 'Ids of the members, comma-separated. New ones are added at startup; omitting one does not [remove it](../operations/membership.md#removing-a-node).',
+    does: 'Ids of the members, comma-separated. The master adds new members when it starts. Leaving a member out does not [remove it](../operations/membership.md#removing-a-node).',
   },
-  OPEN_MEMBERSHIP: { does: '`true`: unknown nodes may join. Needs `SECONDARIES` or `LOG_ID`.' },
+  OPEN_MEMBERSHIP: {
+    does: 'Lets nodes join that `SECONDARIES` does not name. You must also set `SECONDARIES` or `LOG_ID`.',
+  },
   DEFAULT_W: { does: 'Default write concern: a number of nodes, `majority` or `all`.' },
   QUORUM_APPEND: {
     does: '`false` disables voting and the read-only mode, and can lose acknowledged entries. For demonstrations only.',
@@ -40,7 +42,9 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
     does: 'Maximum size of entries not yet synced or confirmed by the broker. Beyond it, appends get 503 `overloaded`.',
     unit: 'bytes',
   },
-  HISTORY_ENTRIES: { does: 'Number of recent entries whose timeline is kept; 0 for none.' },
+  HISTORY_ENTRIES: {
+    does: 'Number of recent entries whose [timeline of replication](../http-api.md#get-messagesseqhistory) the master keeps; 0 for none.',
+  },
   RETENTION_ENTRIES: {
     does: 'Minimum number of entries to retain. Older segments are trimmed.',
     unset: 'all are kept',
@@ -55,7 +59,7 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
     unset: 'all are kept',
   },
   ID_RETENTION: {
-    does: 'Minimum number of recent entries whose ids are deduplicated after a trim. A retry with an older id is appended again.',
+    does: 'The log remembers the ids of at least this many recent entries, even after they are trimmed. A retry whose id has been forgotten is appended again.',
     unset: 'all stay known',
   },
   APPEND_QUEUE: { does: 'Accepts [appends over AMQP](../amqp.md) from `<log>.appends`.' },

@@ -16,16 +16,16 @@ export const EXIT = {
 export const EXIT_TEXTS: Readonly<Record<keyof typeof EXIT, { readonly when: string; readonly advice: string }>> = {
   ok: { when: 'Graceful shutdown (SIGTERM, SIGINT), or an option such as `--print-config`.', advice: 'None.' },
   unavailable: {
-    when: 'It cannot listen at `HTTP_HOST` and `HTTP_PORT`.',
+    when: 'The node cannot listen at `HTTP_HOST` and `HTTP_PORT`.',
     advice: 'Free the port or choose another.',
   },
   software: {
-    when: 'A write to the log failed, or an invariant is broken. Nothing that it had acknowledged is lost.',
-    advice: 'Restart it. If it exits again, check its last log lines.',
+    when: 'A write to the log failed, or an invariant is broken. Nothing that the node had acknowledged is lost.',
+    advice: 'Restart the node. If it exits again, check its last log lines.',
   },
   store: {
     when: 'The folder is unusable or locked, the disk hangs, or corruption keeps returning.',
-    advice: 'Fix the cause in its last log lines, then restart it.',
+    advice: 'The last log lines name the cause. Fix it, then restart the node.',
   },
   config: {
     when: 'A setting is wrong, or the folder holds another log than `LOG_ID` or `LOG_NAME` says.',

@@ -56,8 +56,8 @@ value and exits with code 78. An empty variable counts as unset, and a likely mi
 warning.
 
 Keywords ignore case. Sizes and durations accept units: \`10GB\` (decimal), \`10GiB\` (binary), \`5s\`,
-\`7d\`. In an age, \`6M\` is months and \`6m\` is minutes. The latter causes a warning, as does a very
-small size without a unit. A plain number is in bytes, or in the unit that ends the variable's name.
+\`7d\`. A plain number is in bytes, or in the unit that ends the variable's name. In an age, \`6M\` is six
+months and \`6m\` is six minutes.
 
 \`--print-config\` prints the effective settings as JSON, with secrets masked, and exits:
 
@@ -79,6 +79,6 @@ ${tableOf(HEAD, rowsOf(SECONDARY_FIELDS, SECONDARY_TEXTS, MASTER_FIELDS, false))
 ## Exit codes
 
 ${tableOf(['Code', 'Cause', 'Action'], exitRows())}
-A second signal ends the process at once, with 128 plus the signal number.
+A second signal ends the process at once. The exit code is then 128 plus the signal number.
 `;
 }

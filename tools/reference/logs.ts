@@ -34,13 +34,16 @@ With \`LOG_REPLICATION=true\`, a node logs each step of an append at \`info\`, a
 
 | Node | Steps | Further fields |
 | --- | --- | --- |
-| Master | \`appended\`, \`published\`, \`acknowledged\`, \`answered\` | \`peer\`; \`w\`, \`acks\`, \`repeated\` for a known entry, and \`outcome\` unless the write concern was met |
+| Master | \`appended\`, \`published\`, \`acknowledged\`, \`answered\` | \`peer\`, \`w\` and \`acks\`. \`repeated\` marks an entry that was already in the log. \`outcome\` appears if the write concern was not met. |
 | Secondary | \`received\` or \`redelivered\`, then \`stored\`, \`duplicate\` or \`gap\` | \`fetched\`, if the entries did not come through its queue |
-| Secondary | \`*-injected\`, for each [injected fault](../tutorial.md#the-exercise) | \`delayMs\` |
+| Secondary | \`*-injected\`, for each [injected fault](../http-api.md#get-faults-put-faults) | \`delayMs\` |
 
-A line names the entry \`seq\`, or the entries from \`first\` to \`seq\`. A gap names the missing
-ones. Beyond 30 lines a second for one step and peer, a node writes one \`replication.summary\` a
-second instead, whose \`counts\` say how many lines of each kind it replaces.
+A line is about the entry \`seq\`, or about the entries from \`first\` to \`seq\`. In a \`gap\` line, these are
+the missing entries.
+
+If a step occurs more than 30 times in a second for one peer, the node stops writing these lines until the
+load falls. It writes one \`replication.summary\` a second instead, whose \`counts\` say how often each step
+occurred.
 
 ## Events
 

@@ -18,12 +18,12 @@ export const METRICS = {
   rlog_appends_total: {
     type: 'counter',
     labels: ['w', 'outcome'],
-    help: 'Appends by requested write concern and by outcome: acknowledged, repeated, client-left, or the name of the problem. The lines of an atomic request are one append. Each copy that a client sends of a silent append counts too: as repeated if it is answered, and as client-left if it is withdrawn.',
+    help: 'Appends by requested write concern and by outcome: acknowledged, repeated, client-left, or the name of the problem. An atomic bulk append counts once. A client that gets no answer may send a copy of its append. The copy counts as repeated if the master answers it, and as client-left if the client withdraws it.',
   },
   rlog_append_duration_seconds: {
     type: 'histogram',
     labels: ['w'],
-    help: 'Time from the arrival of an append to its answer, for those that got a seq. A copy that is answered counts too, from its own arrival.',
+    help: 'Time from the arrival of an append to its answer, for appends that got a seq. If a client sends a copy of an append and the master answers it, the copy is timed from its own arrival.',
   },
   rlog_amqp_appends_rejected_total: {
     type: 'counter',
@@ -85,7 +85,10 @@ export const METRICS = {
     type: 'gauge',
     help: "Requests that wait for their write concern, the clients' copies included.",
   },
-  rlog_waiting_seconds: { type: 'gauge', help: 'Age of the oldest request that waits for its write concern; 0: none.' },
+  rlog_waiting_seconds: {
+    type: 'gauge',
+    help: 'Age of the oldest request that waits for its write concern; 0 if none waits.',
+  },
   rlog_in_flight_bytes: {
     type: 'gauge',
     help: 'Bytes of entries that are not yet durable or not yet confirmed by the broker.',
@@ -114,7 +117,7 @@ export const METRICS = {
   rlog_is_master: { type: 'gauge', help: '1 while this node is the elected master.' },
   rlog_hears_master: {
     type: 'gauge',
-    help: '1 while this node hears from a master. Exported by secondaries, so that a master which cannot be scraped is not taken for dead.',
+    help: '1 while this node hears from a master. Secondaries export it, so that alerts can tell a dead master from one that cannot be scraped.',
   },
   rlog_master_changes_total: {
     type: 'counter',
@@ -161,7 +164,7 @@ export const METRICS = {
   rlog_http_requests_total: {
     type: 'counter',
     labels: ['method', 'route', 'code'],
-    help: 'HTTP requests by the pattern of their route (none: no such path, or refused before) and by status; 499: the client disconnected before the response.',
+    help: 'HTTP requests by the pattern of their route and by status. The route is none if the path is unknown, or if the request was refused before routing. Status 499 means that the client disconnected before the response.',
   },
   rlog_build_info: { type: 'gauge', labels: ['version'], help: 'Always 1; the version is in the label.' },
 } as const satisfies Readonly<Record<`rlog_${string}`, Metric>>;

@@ -7,7 +7,7 @@ import type { SettingFields } from '../settings';
 
 /** The description of one variable in the manual. */
 export interface SettingText {
-  /** One or two sentences in Markdown. */
+  /** A few sentences in Markdown. */
   readonly does: string;
   readonly unit?: 'ms' | 's' | 'bytes';
   /** The text that is shown as the default, if the default depends on something else. */
@@ -41,8 +41,8 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   APPEND_TOKEN: { does: 'Bearer token that allows appends and reads.' },
   API_TOKEN: { does: 'Bearer token that allows everything.' },
   READ_TOKEN_FILE: { does: 'File containing the token. Reloaded when it changes.' },
-  APPEND_TOKEN_FILE: { does: 'As `READ_TOKEN_FILE`.' },
-  API_TOKEN_FILE: { does: 'As `READ_TOKEN_FILE`.' },
+  APPEND_TOKEN_FILE: { does: 'File containing the token. Reloaded when it changes.' },
+  API_TOKEN_FILE: { does: 'File containing the token. Reloaded when it changes.' },
   GRANTS_FILE: {
     does: 'JSON file of [named callers](../sharing.md), their tokens and their streams. Needs `API_TOKEN`. Reloaded when it changes.',
   },
@@ -70,10 +70,10 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     unset: 'the CAs of Node.js',
   },
   MAX_READERS: {
-    does: 'Maximum number of concurrent event streams, reads and waiting requests, each counted separately. The client holds a copy beside a request that waits, so allow two for each such call.',
+    does: 'How many tails a node serves at once. The same number limits its reads and, separately, the requests that wait, such as a read that waits for a seq. Further requests get 503 `overloaded`. The client may send a second copy of a request that waits, so allow two requests for each such call.',
   },
   MAX_READ_BYTES: {
-    does: 'Response data buffered for [slow readers](../limits.md#many-readers) at which new reads are refused.',
+    does: 'How much response data may wait for [slow readers](../limits.md#many-readers). Beyond it, the node refuses new reads.',
     unit: 'bytes',
   },
   MAX_WAIT_MS: { does: 'Longest wait for a seq or for the replication of an entry.', unit: 'ms' },
@@ -82,7 +82,7 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     unit: 'ms',
   },
   AMQP_URL: {
-    does: 'Address of RabbitMQ, `amqp://` or `amqps://`. Several, comma-separated, are tried in turn, from a promotable node’s [home broker](../operations/availability.md#home-brokers) on.',
+    does: 'Address of RabbitMQ, `amqp://` or `amqps://`. For a cluster, list all brokers, separated by commas. The node tries them in turn. A promotable node starts with its [home broker](../operations/availability.md#home-brokers).',
   },
   AMQP_URL_FILE: { does: 'File that overrides `AMQP_URL`, read for every connection. `npm start` does not use it.' },
   AMQP_HEARTBEAT_S: { does: 'Heartbeat of the AMQP connections.', unit: 's' },
@@ -98,30 +98,36 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   },
   LOG_NAME: { does: 'Name of the log, and prefix of all its objects at the broker.' },
   LOG_ID: {
-    does: 'An id, `auto` or `new`. [Pin the id](../operations/recovery.md#log-id-and-bootstrap) on every node after the first start.',
+    does: 'The id of the log that the node belongs to, or `auto` or `new`. [Pin the id](../operations/recovery.md#log-id-and-bootstrap) on every node after the first start.',
   },
   PROMOTABLE: {
     does: 'Enables [automatic failover](../guarantees.md#automatic-failover). Set it on all nodes. They then take the settings of both roles and can share one `SECONDARIES` list.',
   },
-  LOG_STORE: { does: '`disk`, or `memory`: lost with the process.' },
+  LOG_STORE: { does: '`disk` or `memory`. A node with `memory` loses its log when its process ends.' },
   DATA_DIR: { does: 'Folder of the log.', unset: '`./data/<NODE_ID>`' },
   DISK_FREE_MIN: { does: 'Free space below which entries are rejected. 0 disables the check.', unit: 'bytes' },
   SCRUB_BYTES: {
     does: 'Bytes per second that the node reads to find corruption. 0 disables the scrub.',
     unit: 'bytes',
   },
-  SCRUB_INTERVAL_MS: { does: 'Pause between two passes of the scrub. The first one follows the start.', unit: 'ms' },
+  SCRUB_INTERVAL_MS: {
+    does: 'The [scrub](../operations/recovery.md#the-scrub) reads the whole log soon after the node starts. After each pass, it waits this long before it begins the next.',
+    unit: 'ms',
+  },
   HEARTBEAT_INTERVAL_MS: {
-    does: 'Interval between heartbeats. Must be the same on all nodes, except during a rolling change to shorter timers.',
+    does: 'Interval between heartbeats. Use the same value on all nodes. They may differ only during a rolling restart that shortens the timers.',
     unit: 'ms',
   },
   ELECTION_TIMEOUT_MS: {
-    does: 'Silence of the master after which promotable nodes [elect another](../operations/availability.md#a-faster-failover). At least 200 ms, and twice `HEARTBEAT_INTERVAL_MS`. After a restart of all nodes, the first election also waits this long.',
+    does: 'If the master is silent for this long, promotable nodes [elect another](../operations/availability.md#a-faster-failover). Must be at least 200 ms, and at least twice `HEARTBEAT_INTERVAL_MS`. After a restart of all nodes, the first election also waits this long.',
     unit: 'ms',
     unset: 'two heartbeats, and at least 1 s',
   },
   WATCHED_CONSUMERS: {
     does: 'Consumers that get [lag metrics](../operations/monitoring.md#consumer-lag), comma-separated: `name`, or `name=stream` for a consumer of one stream.',
   },
-  GAP_TIMEOUT_MS: { does: 'How long a secondary waits for a gap to fill before it fetches.', unit: 'ms' },
+  GAP_TIMEOUT_MS: {
+    does: 'How long a secondary waits for missing entries to arrive before it fetches them from the master.',
+    unit: 'ms',
+  },
 };
