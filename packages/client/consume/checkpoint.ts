@@ -41,6 +41,8 @@ export class Checkpoint {
   /** The version of the consumer's stream that the next write expects. */
   private version = 0;
   private writes = 0;
+  /** The position in this instance's last write, which may not be committed; -1 before the first write. */
+  private sentPosition = -1;
   private readonly prefix = `${INSTANCE_ID_PREFIX}${randomName()}_`;
   /**
    * The message of each position entry. It describes the input, for later instances and for the lag metric.
@@ -149,6 +151,15 @@ export class Checkpoint {
   }
 
   /**
+   * Rejects if the stored position is beyond every position that this instance has sent, so that another
+   * instance must have taken over.
+   */
+  async checkNotOvertaken(signal: AbortSignal): Promise<void> {
+    const { position } = await this.log.streamInfo(this.name, { linearizable: true, signal });
+    if (position !== null && position > this.sentPosition) throw this.fenced();
+  }
+
+  /**
    * Returns the options for this instance's appends. With `skipsPauses`, the timeout does not count the time
    * for which the application is paused, for example by a debugger or a blocked event loop.
    */
@@ -168,6 +179,7 @@ export class Checkpoint {
     holds: string | undefined,
   ): Promise<Position> {
     this.writes += 1;
+    this.sentPosition = position;
     const id = this.prefix + this.writes;
     const line = { id, stream: this.name, expectedVersion: this.version, position, message: this.message };
     const { last, epoch } = await this.log.appendMany([...output, line], this.durably(signal), holds);

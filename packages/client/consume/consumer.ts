@@ -162,8 +162,7 @@ export class Consumer {
       try {
         return await this.beActive();
       } catch (error) {
-        const isFenced = error instanceof ConsumerError && error.consumer === this.name && error.reason === 'fenced';
-        if (!isFenced || options.standby !== true) throw error;
+        if (!this.isOwnError(error, 'fenced') || options.standby !== true) throw error;
       }
       // Two instances whose handlers block the event loop for longer than a lease would fence each other
       // forever. So an instance that was repeatedly fenced before it committed a batch gives way: it waits
@@ -214,10 +213,34 @@ export class Consumer {
       await new ConsumerRun(this.log, this.job, { ...this.options, name: this.name }).perform((signals) =>
         this.start(signals),
       );
+    } catch (error) {
+      if (!this.isOwnError(error, 'trimmed')) throw error;
+      await this.reportTrim(error);
     } finally {
       ended.abort();
       await released;
     }
+  }
+
+  /**
+   * Rejects with the error of a trim, unless this instance's position is outdated. While the instance was cut
+   * off, another one may have taken over and handled the trimmed input. This instance is then merely fenced,
+   * and the trim's advice to rewind would repeat entries. Resolves only if a stop interrupts the check.
+   */
+  private async reportTrim(trimmed: unknown): Promise<void> {
+    const { stopping } = this.job;
+    try {
+      await this.checkpoint.checkNotOvertaken(stopping);
+    } catch (error) {
+      if (stopping.aborted) return;
+      throw error;
+    }
+    throw trimmed;
+  }
+
+  /** Returns whether this consumer has failed for this reason. A handler may throw the error of another one. */
+  private isOwnError(error: unknown, reason: ConsumerError['reason']): boolean {
+    return error instanceof ConsumerError && error.consumer === this.name && error.reason === reason;
   }
 
   private async start(signals: Signals): Promise<Sink> {
