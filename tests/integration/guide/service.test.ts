@@ -32,10 +32,10 @@ const pay = (log, first, count = 1) =>
     ),
   );
 
-const untilReceipt = (log, order) =>
+const untilInvoice = (log, order) =>
   eventually(
-    `order ${order} has its receipt`,
-    async () => expect(await log.streamInfo(`receipt-${order}`)).toMatchObject({ version: 1 }),
+    `order ${order} has its invoice`,
+    async () => expect(await log.streamInfo(`invoice-${order}`)).toMatchObject({ version: 1 }),
     { withinMs: 180_000 },
   );
 
@@ -60,7 +60,7 @@ test(
     const { begun, release } = hang(service, 'revenue');
     await start(service);
     await begun;
-    await untilReceipt(log, 1);
+    await untilInvoice(log, 1);
     await service.until('/readyz', /^503 rebuilding$/);
     release();
     await service.until('/readyz', /^200 ready$/);
@@ -84,7 +84,7 @@ test(
     const service = new GuideService();
     const answers = new Set();
     let mails = 0;
-    service.effects.receipts = async (count) => {
+    service.effects.invoices = async (count) => {
       // The clock must not leap during a batch of the projection, which is quick.
       await service.until('/revenue', /^200/);
       mails += count;
@@ -92,19 +92,19 @@ test(
       answers.add(await service.get('/livez'));
     };
     await start(service);
-    await untilReceipt(log, 1_000);
+    await untilInvoice(log, 1_000);
     expect({ answers: [...answers], mails }).toEqual({ answers: ['200 alive'], mails: 1_000 });
   }),
 );
 
-test.each(['revenue', 'receipts'])('the liveness probe notices a hang in %s, also during an outage', (handler) =>
+test.each(['revenue', 'invoices'])('the liveness probe notices a hang in %s, also during an outage', (handler) =>
   onLog(async ({ log, proxy, start }) => {
     const service = await start();
     await service.until('/readyz', /^200/);
     const { begun, release } = hang(service, handler);
     await pay(log, 1);
     await begun;
-    await (handler === 'revenue' ? untilReceipt(log, 1) : service.until('/revenue', /"orders":1/));
+    await (handler === 'revenue' ? untilInvoice(log, 1) : service.until('/revenue', /"orders":1/));
     service.advanceClock(LIMIT_MS);
     expect(await service.get('/livez')).toBe('200 alive');
     service.advanceClock(1);
@@ -131,7 +131,7 @@ test(
     await expectAfterAnHour(/^200 ready$/);
 
     // The outage begins in a batch, so that the active instance waits for its commit.
-    const hangs = services.map((service) => hang(service, 'receipts'));
+    const hangs = services.map((service) => hang(service, 'invoices'));
     await pay(log, 1);
     await Promise.race(hangs.map(({ begun }) => begun));
     for (const service of services) await service.until('/revenue', /"orders":1/);
@@ -143,7 +143,7 @@ test(
 
     proxy.heal();
     await pay(log, 2);
-    for (const order of [1, 2]) await untilReceipt(log, order);
+    for (const order of [1, 2]) await untilInvoice(log, order);
     for (const service of services) await service.until('/revenue', /^200 {"orders":2,"total":20}$/);
     for (const { process } of services) expect(await process.end('SIGTERM')).toEqual({ code: 0, signal: null });
   }),
@@ -156,10 +156,10 @@ test(
     const text = await log.append('no JSON', { stream: 'order-2', type: 'paid' });
     await pay(log, 3);
     const service = await start();
-    await untilReceipt(log, 3);
+    await untilInvoice(log, 3);
     await service.until('/readyz', /^200/);
     expect(await service.get('/revenue')).toBe('200 {"orders":1,"total":10}');
-    expect(await log.streamInfo('receipt-1')).toMatchObject({ version: 0 });
+    expect(await log.streamInfo('invoice-1')).toMatchObject({ version: 0 });
     expect(await service.process.end('SIGTERM')).toEqual({ code: 0, signal: null });
     expect(service.process.said.stderr).toMatch(new RegExp(`skipped: .*entry ${wrong.seq} fails the schema: .*amount`));
     expect(service.process.said.stderr).toContain(`entry ${text.seq} has no valid JSON value`);

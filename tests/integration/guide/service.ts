@@ -17,7 +17,7 @@ import { saveListings } from '#tools/transcripts/replay';
 
 export class GuideService {
   /** Each handler's effect gets the number of entries in its batch, and the handler waits for it. */
-  readonly effects = { revenue: async (_: number) => undefined, receipts: async (_: number) => undefined };
+  readonly effects = { revenue: async (_: number) => undefined, invoices: async (_: number) => undefined };
   process: RealProcess;
   private readonly folder = mkdtempSync(join(RUN_DIR, 'guide-'));
   private readonly clockFile = join(this.folder, 'clock');
