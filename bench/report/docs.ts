@@ -22,10 +22,10 @@ import {
   speedsTable,
 } from '../peers/report';
 import type { RowResult } from '../row';
-import { budgetPlot, budgetTable } from './budget';
+import { budgetTable } from './budget';
 import { comparisonChart } from './comparison-chart';
-import { nameOf, type Plot, plotsOf } from './plot';
 import { type Run, shown, tableLines } from './report';
+import { allPlots } from './run-plots';
 
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
@@ -122,12 +122,6 @@ function writeScaleDocs(run: Run, root: string): void {
   const tables = [tableLines(['Operation', 'CPU, s', 'Read, MB', 'Written, MB'], body)];
   if (others.length > 0) tables.push(resultsTable(others));
   replace(join(root, 'docs', 'performance.md'), SCALE_PLACE, [factsOf(run), ...tables]);
-}
-
-/** Every plot of a run, by the name of its file. */
-export function allPlots({ series, budgets }: Run, saved: Run | null): (readonly [string, Plot])[] {
-  const budget = budgets === undefined ? [] : [budgetPlot(budgets, saved?.budgets)];
-  return [...plotsOf(series), ...budget.map((plot) => [nameOf(plot.title), plot] as const)];
 }
 
 /**
