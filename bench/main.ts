@@ -79,7 +79,8 @@ async function measureRows(options: Options): Promise<number> {
   const { run: own, other: saved } = await measuredBeside(reference, options);
   const run = options.into === null ? own : withRowsOf(read<Run>(options.into), own);
   if (options.from === null || options.into !== null) write(run, options, saved);
-  if (options.docs) writeDocs(run, saved, ROOT);
+  const skipped = options.docs ? writeDocs(run, ROOT) : [];
+  if (skipped.length > 0) say(`--docs skips the results without a table: ${skipped.map(({ id }) => id).join(', ')}`);
   print(run, saved, reference);
   const moved = movedSince(saved, run, reference);
   if (moved.length > 0)

@@ -61,8 +61,17 @@ function otherCell(row: HostRowResult): string {
   return `${row.other.name}: ${other.result}${ratio}`;
 }
 
-/** For the docs: the loss of the master's host and of a secondary's share a line. */
-export function hostsSummary(rows: readonly HostRowResult[]): string {
+/**
+ * Returns the tables of the performance page. The overload only guards against regressions, and is left out.
+ */
+export function hostsSummary(rows: readonly HostRowResult[]): string[] {
+  const outages = rows.filter(({ group }) => group !== 'hung' && group !== 'overload');
+  const hangs = rows.filter(({ group }) => group === 'hung');
+  return [...(outages.length > 0 ? [outagesTable(outages)] : []), ...(hangs.length > 0 ? [hangsTable(hangs)] : [])];
+}
+
+/** The loss of the master's host shares its line with the same fault of a secondary's host. */
+function outagesTable(rows: readonly HostRowResult[]): string {
   const ofSecondary = ({ title }: HostRowResult): HostRowResult | undefined =>
     rows.find((row) => row.title !== title && row.title === title.replace("the master's", "a secondary's"));
   const paired = rows.map(ofSecondary);
@@ -72,6 +81,16 @@ export function hostsSummary(rows: readonly HostRowResult[]): string {
     return [[row.title, summaryOf(row).result, other ? summaryOf(other).result : '', String(row.samples.length)]];
   });
   return tableLines(['Fault', 'Pause', "Of a secondary's host", 'Runs'], body);
+}
+
+/** Shows only the speed against etcd, because the table of outages has the pause after a freeze. */
+function hangsTable(rows: readonly HostRowResult[]): string {
+  const body = rows.map((row) => {
+    const { result, value } = summaryOf(row);
+    return [row.title, row.failures.length > 0 ? result : (1 / value).toFixed(2), String(row.samples.length)];
+  });
+  const [sample] = rows.flatMap(({ samples }) => samples as readonly HangSample[]);
+  return tableLines(['Fault', `Speed against etcd ${sample?.etcdVersion ?? ''}`, 'Runs'], body);
 }
 
 /** A row with a failure shows no time, because the other repetitions would flatter it. */

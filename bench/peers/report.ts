@@ -50,40 +50,46 @@ function memoryRows({ systems }: PeersRun): RowResult[] {
   );
 }
 
-/** Above 1 is better than the baseline, for times as for rates. */
-export function speedOf({ ratio = 1, lessIsBetter = false }: RowResult): string {
-  const speed = lessIsBetter ? 1 / ratio : ratio;
-  return speed.toFixed(speed < 10 ? 2 : 1);
-}
-
-/** These rows against both accesses of PostgreSQL: each side's median, their ratio, and its range over the rounds. */
-export function ratiosTable({ systems }: PeersRun, rows: readonly PeerRow[]): string {
-  const postgres = systems.find(({ title }) => title === BASELINE);
-  const baselines = [postgres?.accesses[0], postgres?.accesses.find(({ name }) => name === ORDERED)];
+/** Shows these rows against both accesses of PostgreSQL, with each side's median and the speed. */
+export function ratiosTable(run: PeersRun, rows: readonly PeerRow[]): string {
   const body = rows.map((row) => {
-    const [figure, { unit, lessIsBetter }] = [figureOf(row), unitOf(row)];
-    const ours = systems[0]?.accesses.find(({ name }) => name === row.access);
-    const speed = ([own, other]: readonly [number, number]): number => (lessIsBetter ? other / own : own / other);
-    const cells = baselines.flatMap((theirs) => {
-      const speeds = pairedRounds(figure, ours, theirs).map(speed);
-      if (speeds.length === 0) return ['', ''];
-      const medians = [medianOf(ours, figure), medianOf(theirs, figure)] as const;
-      const range = [Math.min(...speeds), Math.max(...speeds)].map((each) => each.toFixed(2)).join('–');
-      return [shown(medians[1]), `${speed(medians).toFixed(2)} (${range})`];
-    });
-    return [row.title, `${shown(medianOf(ours, figure))} ${unit}`, ...cells];
+    const { own, baselines } = comparisonOf(run, row);
+    return [row.title, own, ...baselines.flatMap(({ figure, speed }) => [figure, speed])];
   });
-  const plain = `${BASELINE} ${postgres?.version?.split('.')[0]}`;
+  const plain = `${BASELINE} ${run.systems.find(({ title }) => title === BASELINE)?.version?.split('.')[0]}`;
   return tableLines(['Measurement', 'replicated-log', plain, 'Speed', 'With ordered commits', 'Speed'], body);
 }
 
-/** Only the speeds against the plain table. Figures would invite a comparison with those of another run. */
-export function speedsTable({ systems }: PeersRun, rows: readonly PeerRow[]): string {
-  const measured = ratiosOf(systems).filter(({ id }) => rows.some((row) => row.id === id));
-  return tableLines(
-    ['Measurement', 'Speed'],
-    measured.map((row) => [row.title, speedOf(row)]),
-  );
+/** Shows only the speeds, because figures would invite a comparison with those of another run. */
+export function speedsTable(run: PeersRun, rows: readonly PeerRow[]): string {
+  const body = rows.map((row) => [row.title, ...comparisonOf(run, row).baselines.map(({ speed }) => speed)]);
+  return tableLines(['Measurement', 'Speed against the plain table', 'Against ordered commits'], body);
+}
+
+/** The cells of one row. Those of a baseline are empty if it was not measured. */
+interface Comparison {
+  readonly own: string;
+  /** The plain table comes first, and then ordered commits. */
+  readonly baselines: readonly { readonly figure: string; readonly speed: string }[];
+}
+
+/**
+ * A speed is the ratio of the medians, followed by its range over the rounds. Above 1 is better than the
+ * baseline, for times as for rates.
+ */
+function comparisonOf({ systems }: PeersRun, row: PeerRow): Comparison {
+  const [figure, { unit, lessIsBetter }] = [figureOf(row), unitOf(row)];
+  const ours = systems[0]?.accesses.find(({ name }) => name === row.access);
+  const accesses = systems.find(({ title }) => title === BASELINE)?.accesses ?? [];
+  const speedOf = ([own, other]: readonly [number, number]): number => (lessIsBetter ? other / own : own / other);
+  const baselines = [accesses[0], accesses.find(({ name }) => name === ORDERED)].map((theirs) => {
+    const speeds = pairedRounds(figure, ours, theirs).map(speedOf);
+    if (speeds.length === 0) return { figure: '', speed: '' };
+    const medians = [medianOf(ours, figure), medianOf(theirs, figure)] as const;
+    const range = [Math.min(...speeds), Math.max(...speeds)].map((each) => each.toFixed(2)).join('–');
+    return { figure: shown(medians[1]), speed: `${speedOf(medians).toFixed(2)} (${range})` };
+  });
+  return { own: `${shown(medianOf(ours, figure))} ${unit}`, baselines };
 }
 
 /** What a reader missed that followed each log by its seqs; nothing if none was followed. */

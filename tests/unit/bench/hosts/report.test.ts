@@ -69,9 +69,21 @@ test("the docs show a secondary's host beside the master's, a failure too", () =
     row("loss of a secondary's host", 60, ['x']),
     row('stop', 200),
   ];
-  expect(hostsSummary(rows).replace(/ +/g, ' ').split('\n').slice(2)).toEqual([
+  expect(hostsSummary(rows).join('\n').replace(/ +/g, ' ').split('\n').slice(2)).toEqual([
     "| loss of the master's host | 1.40 s | failed in 1 of 2 runs | 1 |",
     '| stop | 0.20 s | | 1 |',
+  ]);
+});
+
+test('the docs show a hang only as its speed against etcd, and leave out the overload', () => {
+  const samples = [1000, 1500, 9000].map((ownMs) => ({ ownMs, etcdMs: 1200, etcdVersion: '3.4' }));
+  const hang = { id: 'hang', title: 'hang', group: 'hung', floor: 1, goal: 1, samples, failures: [] } as const;
+  const overload = { ...hang, title: 'overload', group: 'overload' } as const;
+  const rows = [hang, { ...hang, title: 'failed hang', failures: ['no ack'] }, overload];
+  expect(hostsSummary(rows).join('\n').replace(/ +/g, ' ').split('\n').toSpliced(1, 1)).toEqual([
+    '| Fault | Speed against etcd 3.4 | Runs |',
+    '| hang | 0.80 | 3 |',
+    '| failed hang | failed in 1 of 4 runs | 3 |',
   ]);
 });
 

@@ -142,7 +142,7 @@ test('a speed is the ratio of the medians, followed by its range over the rounds
   expect(blocksOf({ ...RUN, systems })[0]).toContain('| 600 reads/s | 400 | 1.50 (0.75–3.00) |');
 });
 
-test('a slower disk gets the speeds of the rows that sync', () => {
+test('a slower disk gets the speeds of the rows that sync, against both accesses of PostgreSQL', () => {
   const withPaced = (system, p50, p99) => {
     const paced = { at300: p50, 'at300 p99': p99, at1200: p50, 'at1200 p99': p99 };
     return { ...system, accesses: system.accesses.map(({ name, rounds }) => access(name, { ...rounds[0], ...paced })) };
@@ -151,7 +151,8 @@ test('a slower disk gets the speeds of the rows that sync', () => {
   writePeersDocs({ ...RUN, syncDelayMs: 1, systems: [withPaced(ours, 8, 20), withPaced(postgres, 4, 5)] }, root);
   const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[0] ?? '')?.[0].replace(/ +/g, ' ');
   expect(block).toContain('<!-- Commit abc1234');
-  expect(block).toContain('| HTTP appends at 300/s, p99 | 0.25 |');
+  expect(block).toContain('| HTTP appends at 300/s, p99 | 0.25 (0.25–0.25) | 0.25 (0.25–0.25) |');
+  expect(block).toContain('| `append()`, 64 callers † | 2.00 (2.00–2.00) | 8.00 (8.00–8.00) |');
   expect(block).not.toContain('read(');
 });
 
