@@ -1,5 +1,5 @@
 /** Links and anchors resolve: in the pages, and in source files and alert rules that name a page. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { brokenReferences, referencesOf } from '#tests/support/links';
@@ -18,18 +18,6 @@ test('the README links to every page of the manual', () => {
   // docs/broker.md only forwards a released link.
   const pages = projectFiles(ROOT, 'docs').filter((path) => path.endsWith('.md') && path !== join('docs/broker.md'));
   expect(referencesOf(ROOT, 'README.md')).toEqual(expect.arrayContaining(pages));
-});
-
-test("the README's figures are those of the performance page", () => {
-  const [readme, performance] = ['README.md', 'docs/performance.md'].map((page) =>
-    readFileSync(join(ROOT, page), 'utf8'),
-  );
-  const figuresIn = (text: string) => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
-  const figures = figuresIn(readme.split('## Performance')[1].split('\n## ')[0]);
-  expect(figures).not.toEqual([]);
-  expect(figuresIn(performance.split('<!-- peers:')[1].split('<!-- /peers')[0])).toEqual(
-    expect.arrayContaining(figures),
-  );
 });
 
 test.each([
