@@ -5,7 +5,10 @@
  */
 import { isRefusal } from '../errors';
 
-/** The limit on the attempts. Only a stream that is trimmed during every round trip would need more. */
+/**
+ * The limit on the attempts, each of which gets the whole `timeoutMs`. Only a stream that is trimmed during
+ * every round trip would need more.
+ */
 const ATTEMPTS_MAX = 10;
 
 type Start = { readonly fromVersion?: number | 'oldest' | undefined };

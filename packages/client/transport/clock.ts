@@ -18,6 +18,9 @@ const TIMER_LATENESS_MS_MAX = 50;
 /**
  * The clock stops once a timer is overdue by this long. An application that blocks the event loop for less is
  * busy but not paused, and its probes still end within their time limit.
+ *
+ * While a request is open, liveness.ts has a timer due at least every 300 ms. So up to 550 ms of each pause
+ * still count.
  */
 const EVENT_LOOP_LAG_MS_MAX = 250;
 

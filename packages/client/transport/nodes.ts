@@ -35,7 +35,7 @@
  * - A *search* probes several nodes to find the best one for a read (`Search` in cluster.ts).
  *
  * All times are in milliseconds. Except for a caller's deadline, they are readings of a clock that stops
- * while the application is paused (clock.ts). docs/internals/client.md lists the delays that result.
+ * while the application is paused (clock.ts). docs/limits.md lists the delays that result.
  */
 
 import {

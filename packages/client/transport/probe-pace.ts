@@ -17,7 +17,10 @@ import { type Cluster, PROBE_MS_MAX, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN 
 import { PROMPT_RESPONSE_MS_MAX, type ProbeOrder } from './prober';
 import { failsAt, ROUTINE_PROBE_INTERVAL_MS, suspectedSince, UNRESPONSIVE_AFTER_MS, type Waiting } from './waiting';
 
-/** The backoff between two probes of a silent or slow address never exceeds this limit. */
+/**
+ * The backoff between two probes of a silent or slow address never exceeds this limit. The client can thus be
+ * this late to notice that such an address has recovered, or that its node has become the master.
+ */
 const BACKOFF_MS_MAX = RESPONSE_TIME_FACTOR * PROBE_MS_MAX;
 
 /**

@@ -178,7 +178,8 @@ export class Retries {
 
   /**
    * Returns the time at which a silence that began at `silentSince` spends the budget. A call whose token was
-   * denied and has never worked has no budget for a silence.
+   * denied and has never worked has no budget for a silence. Before its first denial, such a call looks like
+   * any other, and can spend the whole budget at a frozen node.
    */
   spentAt(silentSince: number): number {
     if (this.denial !== null && !this.token?.wasAccepted) return silentSince;

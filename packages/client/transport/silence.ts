@@ -4,7 +4,10 @@
  *
  * There are two counts: the time in which probes were sent and the node is to blame, and the time in which
  * probes failed inside this process. A call fails when either count reaches `retryMs`. Neither count restarts
- * until the node answers, so a call also fails if the two causes alternate.
+ * until the node answers, so a call fails within twice `retryMs` even if the two causes alternate.
+ *
+ * A name lookup that fails only after the probe has timed out is not recognised as a local failure. It counts
+ * against the node.
  */
 import type { NetworkFailure } from './network-failure';
 

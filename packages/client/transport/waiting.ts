@@ -49,7 +49,10 @@ export interface Waiting {
 
 /** Probes that are not urgent are sent at this interval. */
 export const ROUTINE_PROBE_INTERVAL_MS = 1_000;
-/** A silent request is overdue after this long at the latest, unless its remedy is `resume`. */
+/**
+ * A silent request is overdue after this long at the latest, unless its remedy is `resume`. Its probes then
+ * begin, so a read that waits at a stale node learns of that after about this time, and can move.
+ */
 export const OVERDUE_AFTER_MS_MAX = 1_000;
 /**
  * An address must be silent for at least this long before a request fails there. Both a failover and the
