@@ -163,6 +163,9 @@ const NO_HEADER: ReadHeader = { id: null, faults: [] };
 /**
  * Reads the `Idempotency-Key` header, which may be given only once. Node decodes headers as Latin-1, so a
  * value whose bytes are valid UTF-8 is decoded again as UTF-8.
+ *
+ * Quotes around the value stay part of the id. Earlier releases stored them, so without the quotes a retry
+ * across an upgrade would have another id, and would be appended twice.
  */
 export function readIdHeader(request: IncomingMessage): ReadHeader {
   if (request.headers['idempotency-key'] === undefined) return NO_HEADER;
