@@ -26,6 +26,7 @@ type InstallOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
 const STEP_MS = 15 * 60_000;
 const PROGRESS_MS = 15_000;
 const LOCK_POLL_MS = 250;
+const DOWNLOAD_PREFIX = 'server-';
 
 /**
  * Downloads a server if necessary, and starts a private node (private-node.ts). Returns the reason instead if
@@ -77,17 +78,20 @@ async function awaitLock(cache: string, { log, signal }: InstallOptions): Promis
 }
 
 /**
- * Empties the cache, and tries each source in turn. Returns undefined after the first success, or else all
- * failures.
+ * Deletes the remains of earlier downloads, and tries each source in turn. Returns undefined after the first
+ * success, or else all failures.
  */
 async function downloadFromAny(sources: Source[], cache: string, options: InstallOptions): Promise<string | undefined> {
   const { log, signal } = options;
   const env = { ...cleanEnvironment(options.env), HOME: options.env.HOME ?? cache };
-  for (const name of readdirSync(cache)) if (!name.startsWith('lock')) rmSync(join(cache, name), RM_OPTIONS);
+  // The cache also holds its lock, and the links through which running brokers reach their data
+  // (private-node.ts).
+  const remains = readdirSync(cache).filter((name) => name === CURRENT || name.startsWith(DOWNLOAD_PREFIX));
+  for (const name of remains) rmSync(join(cache, name), RM_OPTIONS);
   const failures: string[] = [];
   for (const { name, unpack } of sources) {
     log(`downloading RabbitMQ with ${name} into ${cache} (once; delete that folder to remove it)`);
-    const folder = mkdtempSync(join(cache, 'server-'));
+    const folder = mkdtempSync(join(cache, DOWNLOAD_PREFIX));
     const run = (...command: string[]): Promise<string> =>
       runCommand(command, { env, signal, cwd: folder, timeoutMs: STEP_MS });
     try {

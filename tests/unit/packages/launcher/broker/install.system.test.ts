@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -67,6 +68,21 @@ describe('downloading RabbitMQ', () => {
     mkdirSync(left);
     expect(await install()).toBeUndefined();
     expect(existsSync(left)).toBe(false);
+  });
+
+  it('replaces the link to a download that was deleted', async () => {
+    conda();
+    symlinkSync(join(folder, 'deleted'), join(createCache(env), 'current'));
+    expect(await install()).toBeUndefined();
+    expect(findCached()).toHaveProperty('script');
+  });
+
+  it('keeps the link through which a running broker reaches its data', async () => {
+    conda();
+    const link = join(createCache(env), 'data-0123456789abcdef');
+    symlinkSync(folder, link);
+    expect(await install()).toBeUndefined();
+    expect(existsSync(link)).toBe(true);
   });
 
   it('names the network error of apt, and falls back to conda', async () => {
