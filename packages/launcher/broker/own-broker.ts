@@ -131,15 +131,17 @@ export class OwnBroker {
     const login = newPrivateLogin(options.name);
     for (let launches = 1; ; launches += 1) {
       const dataDir = resolve(options.dataDir ?? mkdtempSync(join(tmpdir(), 'replicated-log-broker-')));
-      mkdirSync(join(dataDir, 'log'), { recursive: true });
-      const ports = await choosePorts(launches === 1 ? options.ports : undefined);
-      const setup = { dataDir, ports, definitions: renderDefinitions(login) };
-      const broker = new OwnBroker(specify(setup), setup, options, login);
+      let broker: OwnBroker | undefined;
       try {
+        mkdirSync(join(dataDir, 'log'), { recursive: true });
+        const ports = await choosePorts(launches === 1 ? options.ports : undefined);
+        const setup = { dataDir, ports, definitions: renderDefinitions(login) };
+        broker = new OwnBroker(specify(setup), setup, options, login);
         await broker.start(options.signal);
         return broker;
       } catch (error) {
-        await broker.stop();
+        if (broker !== undefined) await broker.stop();
+        else if (options.dataDir === undefined) await rm(dataDir, RM_OPTIONS);
         if ((error as LaunchError).code !== 'port-taken' || launches === LAUNCHES_MAX) throw error;
         options.log('another process has taken its port; choosing other ports');
       }
@@ -221,8 +223,8 @@ export class OwnBroker {
     this.isOver = true;
     await this.end('SIGTERM');
     if (this.options.dataDir !== undefined) return;
-    await this.wipe();
-    await rm(this.setup.dataDir, RM_OPTIONS);
+    // The wipe fails if Docker has stopped, but the folder can still be deleted.
+    await this.wipe().finally(() => rm(this.setup.dataDir, RM_OPTIONS));
   }
 
   /**
