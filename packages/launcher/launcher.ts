@@ -26,7 +26,7 @@ import { type LogNameLock, lockLogName } from './log-name-lock';
 import { Node, READY_MS_MAX } from './node';
 import { checkNodes, environmentOf, planNodes } from './node-plan';
 import type { LauncherSettings } from './options';
-import { awaitReady, readHealth } from './readiness';
+import { awaitHealth, awaitReady, readHealth } from './readiness';
 
 /**
  * The time after which `stop` gives up waiting for RabbitMQ. `runProcess` (shared/process/lifecycle.ts) ends
@@ -270,8 +270,7 @@ export class Launcher {
     const { settings, signal } = this;
     const master = this.node('master');
     try {
-      await awaitReady(master, Number.POSITIVE_INFINITY, signal);
-      const log = (await readHealth(master, settings.token?.value ?? null))?.log ?? kept;
+      const log = (await awaitHealth(master, settings.token?.value ?? null, signal)).log ?? kept;
       if (log !== null && log !== kept) await keepLogId(settings.dataDir, log);
     } catch (error) {
       if (!signal.aborted) this.say(`The log id could not be saved: ${messageOf(error)}`);

@@ -85,9 +85,29 @@ async function requireReady(node: QueriedNode): Promise<string | null> {
 
 /** Returns the node's `/health`, or null if the request fails or its status is not 200. */
 export async function readHealth(node: QueriedNode, apiToken: string | null): Promise<NodeHealth | null> {
-  return ask(node, '/health', apiToken === null ? {} : { authorization: `Bearer ${apiToken}` })
+  return askHealth(node, apiToken)
     .then(({ status, body }) => (status === 200 ? (body as NodeHealth) : null))
     .catch(() => null);
+}
+
+/**
+ * Waits without a deadline until the node is ready or removed and answers `/health`, and returns that answer.
+ *
+ * @throws an Error if the answer's status is not 200, or the abort signal's reason
+ */
+export async function awaitHealth(
+  node: QueriedNode,
+  apiToken: string | null,
+  signal: AbortSignal,
+): Promise<NodeHealth> {
+  const askIfReady = () => requireReady(node).then(() => askHealth(node, apiToken));
+  const { status, body } = await retry(askIfReady, { boundMs: Number.POSITIVE_INFINITY, everyMs: POLL_MS, signal });
+  if (status !== 200) throw new Error(`/health answers with status ${status}`);
+  return body as NodeHealth;
+}
+
+function askHealth(node: QueriedNode, apiToken: string | null): ReturnType<typeof ask> {
+  return ask(node, '/health', apiToken === null ? {} : { authorization: `Bearer ${apiToken}` });
 }
 
 /**

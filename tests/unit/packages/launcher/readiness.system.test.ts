@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { awaitReady, readHealth } from '#launcher/readiness';
+import { awaitHealth, awaitReady, readHealth } from '#launcher/readiness';
 import { Certificates, testWithCertificates } from '#tests/support/certificates';
 
 const HEALTH = { role: 'master', head: 4 };
@@ -43,6 +43,26 @@ test('a node is ready, or says why not; one that is not there does not answer', 
   server.close();
   await once(server, 'close');
   expect(await ready(node)).toBe('does not answer (ECONNREFUSED)');
+});
+
+describe('the health from which the log id is saved', () => {
+  const health = async (listener: RequestListener, token: string | null) => {
+    const node = { url: `http://${await listen(createHttpServer(listener))}`, certificate: null };
+    return awaitHealth(node, token, new AbortController().signal);
+  };
+
+  it('is requested again if the request gets no answer', async () => {
+    let requests = 0;
+    const losingFirst: RequestListener = (request, response) => {
+      if (request.url === '/health' && ++requests === 1) request.socket.destroy();
+      else answer(request, response);
+    };
+    expect(await health(losingFirst, 'secret')).toEqual(HEALTH);
+  });
+
+  it('is an error if the node refuses the request', async () => {
+    await expect(health(answer, null)).rejects.toThrow('/health answers with status 401');
+  });
 });
 
 testWithCertificates('a node that speaks HTTPS and wants to see certificates is shown its own', async () => {
