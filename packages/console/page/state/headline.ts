@@ -50,14 +50,13 @@ export function headline({ closed, nodes, master, quorum }: ClusterView): Headli
   }
   if (master === null) return { tone: 'busy', text: 'No master', reason: 'No node leads the log at the moment.' };
   const troubled = nodes.filter(({ state }) => STATE_PHRASES[state] !== null);
-  const [first] = troubled;
-  if (first === undefined) {
+  if (troubled.length === 0) {
     const up = nodes.filter(({ state }) => state !== 'removed').length;
     return { tone: 'good', text: 'Accepts appends', reason: up === 1 ? 'One node.' : `All ${count(up)} nodes are up.` };
   }
   const troubles = list(
     troubled.map(({ id, state }, at) => `${at === 0 ? capitalLabel(id) : nodeLabel(id)} ${STATE_PHRASES[state]}`),
   );
-  const effect = ABSENT.includes(first.state) ? ' Appends that need every node wait.' : '';
+  const effect = troubled.some(({ state }) => ABSENT.includes(state)) ? ' Appends that need every node wait.' : '';
   return { tone: 'warning', text: 'Accepts appends, degraded', reason: `${troubles}.${effect}` };
 }

@@ -19,6 +19,12 @@ test.each([
     'secondary-1 holds another log.',
   ],
   [
+    'a node is away, and an earlier node has another trouble',
+    { nodes: [masterView(), nodeView('secondary-1', { state: 'foreign' }), away] },
+    'Accepts appends, degraded',
+    'secondary-1 holds another log and secondary-2 is stopped. Appends that need every node wait.',
+  ],
+  [
     'a majority is missing',
     { closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-1', 'secondary-2'] } },
     'No appends accepted',
