@@ -295,7 +295,8 @@ export class Tail {
   private tryResume(): boolean {
     if (this.resume === null) return true;
     const verdict = this.parts.judge(this.resume, this.query);
-    if (verdict.verdict === 'wait' || (verdict.verdict === 'reset' && !this.mayReset(this.resume))) return false;
+    if (verdict.verdict === 'wait') return false;
+    if (verdict.verdict === 'reset' && verdict.reason === 'cut' && !this.mayReset(this.resume)) return false;
     this.resume = null;
     this.next = verdict.from;
     this.progress?.recordEvent(verdict.from - 1);
@@ -304,9 +305,9 @@ export class Tail {
   }
 
   /**
-   * Whether a resuming client may be reset now. A client that has sent a plain seq instead of a token is
-   * reset only after `seqGraceMs`. It may have read that entry at the master, and a secondary's knowledge of
-   * the master's head may be out of date.
+   * Whether a resuming client may be reset for a truncation now. A client that has sent a plain seq instead
+   * of a token is reset only after `seqGraceMs`. It may have read that entry at the master, and a secondary's
+   * knowledge of the master's head may be out of date.
    */
   private mayReset({ kind }: ResumePoint): boolean {
     if (kind === 'token' || this.grace === 'over') return true;

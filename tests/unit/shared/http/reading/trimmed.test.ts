@@ -14,7 +14,8 @@ beforeEach(async () => {
   reader.first = 4;
   service = await HttpService.start(({ stopping }) => {
     const router = new Router();
-    addReadingRoutes(router, { reader, stopping });
+    // The grace outlasts every test, because the reset for a trim must not wait for it.
+    addReadingRoutes(router, { reader, stopping, seqGraceMs: 3_600_000 });
     return createHttpApp({ logger: new LogLines().logger, router, stopping });
   });
 });
