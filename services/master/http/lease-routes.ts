@@ -33,7 +33,7 @@ export const LEASE = z.strictObject(
     mode: z
       .enum(LEASE_MODES, { error: 'must be claim, renew or take' })
       .describe(
-        '`take` always succeeds. `renew` succeeds unless another holder has the lease. `claim` also fails while a new master cannot know that yet.',
+        `\`take\` succeeds whoever has the lease. \`renew\` succeeds unless another holder has the lease. \`claim\` also fails while a new master cannot know that yet. In every mode, a new name is refused as \`overloaded\` while ${LEASES_MAX} leases are in use.`,
       ),
   },
   { error: 'must be a JSON object with holder and mode' },
