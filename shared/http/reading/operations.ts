@@ -144,7 +144,7 @@ export const READING_OPERATIONS: Operations = {
   },
   'GET /consumers': {
     summary: 'The consumers, with position and lag',
-    description: 'Sorted by name. A consumer whose entries are all trimmed is not listed.',
+    description: 'Sorted by name. A consumer stays listed when its entries are trimmed.',
     query: CONSUMERS_QUERY,
     responses: {
       200: {

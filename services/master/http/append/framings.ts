@@ -38,7 +38,7 @@ type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
  */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
   path: 'Rlog-Order: after',
-  message: 'cannot be combined with failStop=true when atomic=false; wait for the previous response',
+  message: 'cannot be combined with failStop=true when atomic is false or lines; wait for the previous response',
 };
 
 /**
