@@ -334,6 +334,7 @@ export class SecondaryMachine {
   /**
    * Handles a vote request (the wire message `claim`). The vote in a new epoch is sent once it is durable. A
    * node whose log differs from the master's does not vote, because it may lack records that it acknowledged.
+   * It sends no refusal either, because a refusal would invite the candidate to fetch the differing log.
    */
   private voteRequested(request: VoteRequest, out: SecondaryEffect[]): void {
     const { ballot, foreign, integrity } = this.parts;

@@ -52,6 +52,8 @@ export class ControlWriter {
     const { forced, lost = [], restoredAt = null } = this.start;
     const epochRecord = { control: 'epoch', reign: this.start.id.reign, node, store } as const;
     const branchOrigin = { ...(lost.length > 0 && { lost }), ...(restoredAt !== null && { restoredAt }) };
+    // The epoch record has the mark too, so a force begins a branch even if its write is torn after that
+    // record.
     const forceMark = { forced: true, ...branchOrigin } as const;
     this.openingIndex = this.write(forced && !isBootstrap ? { ...epochRecord, ...forceMark } : epochRecord);
     const voters = [this.start.self];

@@ -4,7 +4,8 @@
  *
  * A *scattered* read (`readAt`, `readEntriesAt`) asks for a list of indexes instead of a range. Only these
  * reads also use the record cache, which keeps recently read records. Repairs, backups and the scrub make no
- * scattered reads, so the record cache cannot hide damage on the disk from them.
+ * scattered reads, so the record cache cannot hide damage on the disk from them. Until one of them finds such
+ * damage, a stream may still be served intact from the cache.
  */
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';

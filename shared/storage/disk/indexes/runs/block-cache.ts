@@ -9,6 +9,9 @@
  *   block interrupts them with an exception. That block is fetched asynchronously, together with the key's
  *   block in every other run, and the lookups start again.
  * - An append waits for `prefetch` before the core sees it.
+ *
+ * A few lookups use neither way, and so read a missing block synchronously: those of a very large append
+ * beyond its prefetched entries, of a tail that waits for a stream, and of a redelivered AMQP append.
  */
 import type { FileRange, Gatherer } from '#storage/disk/io/gathering/gatherer';
 import { BATCH_BYTES } from '#storage/disk/io/gathering/reading-thread';
