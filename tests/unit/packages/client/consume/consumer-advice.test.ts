@@ -228,8 +228,7 @@ describe('a subscription with the token of another input', () => {
   });
 });
 
-// A node delays the reset of a tail of the whole log by 1.5 s, so that input is left out.
-describe.each([{ stream: 'in' }, { prefix: 'in' }])('after a trim of the input %j', (input) => {
+describe.each([{}, { stream: 'in' }, { prefix: 'in' }])('after a trim of the input %j', (input) => {
   const append = (message) => log.append(message, { stream: 'in', w: 'majority' });
   const overtake = async () => {
     await append('trimmed');
