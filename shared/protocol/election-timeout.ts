@@ -1,6 +1,6 @@
 /**
  * Derives the election timeout from the settings, and the other timers of a failover from that timeout. All
- * times are in milliseconds. services/promotable/README.md has a table of the timers.
+ * times are in milliseconds. services/promotable/README.md lists the files with other timers.
  */
 
 /** The shortest default of the election timeout. It outlasts a garbage collection on a busy machine. */
