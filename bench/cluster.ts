@@ -42,7 +42,7 @@ interface Health {
   readonly secondaries?: readonly { readonly id: string; readonly status: string; readonly lag: number }[];
 }
 
-class BenchNode {
+export class BenchNode {
   url = '';
   /** Won by any of its processes. */
   elections = 0;
@@ -95,7 +95,7 @@ class BenchNode {
   }
 
   /** Sends a signal that does not end it. */
-  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+  signal(signal: 'SIGSTOP' | 'SIGCONT' | 'SIGUSR2'): void {
     this.child?.kill(signal);
   }
 

@@ -5,6 +5,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { createWriteStream } from 'node:fs';
 import { PerformanceObserver } from 'node:perf_hooks';
+import { isMainThread } from 'node:worker_threads';
 
 /** One second of a node. Times are milliseconds. */
 export interface Pauses {
@@ -38,8 +39,11 @@ subscribe('replicated-log.stepped', (message) => {
   if (effects.some((effect) => effect.do === 'store')) storingSince = performance.now();
 });
 
-const file = createWriteStream(`${RECORD_TO}/${NODE_ID}.record`);
-setInterval(() => {
-  file.write(`${JSON.stringify({ at: Date.now(), ...now } satisfies Pauses)}\n`);
-  now = { ...NONE };
-}, 1_000).unref();
+// A reading thread of the node loads this module too, and would empty the main thread's file.
+if (isMainThread) {
+  const file = createWriteStream(`${RECORD_TO}/${NODE_ID}.record`);
+  setInterval(() => {
+    file.write(`${JSON.stringify({ at: Date.now(), ...now } satisfies Pauses)}\n`);
+    now = { ...NONE };
+  }, 1_000).unref();
+}

@@ -6,10 +6,13 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ModuleKind, ScriptTarget, transpileModule } from 'typescript';
 
-/** The modules of each recorder, the main one first. They import types and Node's modules only. */
+/**
+ * The modules of each recorder, the main one first. They import only types, Node's modules and each other.
+ */
 const MODULES = {
   steps: ['steps', 'step-recorder'],
   pauses: ['pauses'],
+  heap: ['heap', 'pauses'],
   turns: ['turns'],
   capacity: ['capacity'],
 } as const;

@@ -1,165 +1,114 @@
 /**
- * An hour of load, or as long as was asked for, at half of what the cluster carries: does anything
- * grow that should not, and is any minute much worse than the others?
+ * Runs three promotable nodes under a mixed load with faults, for an hour or as long as was asked for, and
+ * fails if a node leaks. Each interval has three parts:
+ *
+ * 1. Under load, one node loses its broker connections, and then the leadership is transferred.
+ * 2. The load goes on without faults. Only this part counts for the latency, and no request may fail in it.
+ * 3. The load ends, and the nodes are probed.
+ *
+ * The faults come first because a change of role renews a node's slots, which would hide a leak.
  */
-
 import { statfsSync } from 'node:fs';
 import { blockBytesOf } from '#storage/disk/io/block-size';
+import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import type { BenchCluster } from '../cluster';
 import { digits } from '../digits';
-import { appendRequests } from '../load/events';
-import { median } from '../load/histogram';
-import { targetOf } from '../load/http-connection';
-import { openLoop } from '../load/load';
 import { MachineWatch, worstPauses } from '../recorders/disturbances';
 import { recorderEnv } from '../recorders/preload';
-import type { BenchContext, Measurement, Row, RowResult, Series } from '../row';
-import { append } from './appends';
+import type { BenchContext, Measurement, Row } from '../row';
+import { Faults } from '../soak/faults';
+import { expectSameLogs, probe, READERS_MAX } from '../soak/probes';
+import { MEMORY_TITLE, measurementOf, type Sample, worstOf } from '../soak/results';
+import { growthViolations, MIB, slotViolations, summaryOf } from '../soak/rules';
+import { RATE, Workload } from '../soak/workload';
+import { ALL_PROMOTABLE, untilWell } from './failover';
 
-const MIB = 2 ** 20;
 const GIB = 2 ** 30;
-/** Enough for a latency of 60 ms at 4,000 appends a second. */
-const CLIENTS = 256;
-const SECONDARIES = 2;
-const RATE_SHARE = 0.5;
-/** A sample is a minute, or a tenth of a shorter run. */
-const SAMPLES_MIN = 10;
-/** Share of the run in which caches fill up and functions are compiled. */
-const SETTLING_SHARE = 0.2;
-/** Of an entry of 100 letters on each node's disk. */
-const ENTRY_BYTES = 256;
-/** The p99 of the worst minute, in medians of the minutes' p99s. */
-const [FLOOR, GOAL] = [10, 5];
+const NODES = 3;
+/** An interval is a minute, or a tenth of a shorter run. */
+const INTERVALS_MIN = 10;
+/** The size of an entry on each node's disk, with its share of the indexes and of the consumer's output. */
+const ENTRY_BYTES = 384;
 
-/** A minute of the soak. Times are milliseconds by the clock of the wall. */
-export interface Sample {
-  readonly from: number;
-  readonly to: number;
-  /** Minutes since the start, at its end. */
-  readonly minute: number;
-  readonly p50: number;
-  readonly p99: number;
-  /** Of the node that needs most. */
-  readonly memoryMib: number;
-  /** The machine in this minute, in words. */
-  readonly machine: string;
+interface Soak {
+  readonly cluster: BenchCluster;
+  readonly workload: Workload;
+  readonly faults: Faults;
+  /** The folder in which the nodes' recorders write. */
+  readonly directory: string;
 }
 
 export const soak: Row = {
   id: 'soak',
-  title: 'memory of a node under a long load (RssAnon)',
+  title: MEMORY_TITLE,
   async measure(context) {
     const directory = context.directory('soak');
-    const cluster = await context.newCluster(SECONDARIES, recorderEnv('pauses', directory));
-    const full = await append(cluster, context.seconds);
-    const rate = Math.round(full.perSecond * RATE_SHARE);
-    expectSpace(directory, rate * context.soakMinutes * 60);
-    const samples = await sampled(context, cluster, rate);
-    const head = await cluster.agreed();
-    await cluster.stop();
-    const appends = `${rate} appends/s, half of ${full.perSecond}, w=2`;
-    const load = `${context.soakMinutes} minutes of ${appends}; ${head} entries at the end`;
-    const worst = worstOf(samples);
-    const pauses = worstPauses(directory, cluster.nodes, worst);
-    return measurementOf(samples, [load], [`${worst.machine}; ${pauses}`]);
+    expectSpace(directory, RATE * context.soakMinutes * 60);
+    const proxies = await Promise.all(Array.from({ length: NODES }, () => TcpProxy.open(context.amqpUrl)));
+    try {
+      const env = { ...ALL_PROMOTABLE, MAX_READERS: String(READERS_MAX), ...recorderEnv('heap', directory) };
+      const cluster = await context.newCluster(NODES - 1, env, { amqpUrls: proxies.map(({ url }) => url) });
+      const parts = { cluster, workload: new Workload(cluster), faults: new Faults(cluster, proxies), directory };
+      return await run(context, parts).finally(() => cluster.stop());
+    } finally {
+      await Promise.all(proxies.map((proxy) => proxy.close()));
+    }
   },
 };
 
-async function sampled(context: BenchContext, cluster: BenchCluster, rate: number): Promise<readonly Sample[]> {
+async function run(context: BenchContext, parts: Soak): Promise<Measurement> {
+  const { cluster, workload, faults, directory } = parts;
   const minutes = context.soakMinutes;
-  const count = Math.max(SAMPLES_MIN, Math.round(minutes));
+  const count = Math.max(INTERVALS_MIN, Math.round(minutes));
   const seconds = (minutes * 60) / count;
-  const request = appendRequests();
-  const load = { target: targetOf(cluster.master.url), request, clients: CLIENTS, seconds, warmUpSeconds: 0 };
   const samples: Sample[] = [];
+  await workload.fill();
   for (let number = 1; number <= count; number += 1) {
-    const watch = new MachineWatch();
-    const from = Date.now();
-    const { latencyMs } = await openLoop(load, rate);
-    const memoryMib = Math.round(Math.max(...cluster.nodes.map((node) => node.memoryBytes())) / MIB);
-    const { p50, p99 } = latencyMs;
-    const minute = digits((number * seconds) / 60);
-    samples.push({ from, to: Date.now(), minute, p50, p99, memoryMib, machine: watch.end() });
+    const sample = { ...(await interval(parts, seconds)), minute: digits((number * seconds) / 60) };
+    samples.push(sample);
+    const { minute, p50, p99, memoryMib, nodes } = sample;
     context.say(`${minute} of ${minutes} minutes: p50 ${p50}, p99 ${p99} ms; ${memoryMib} MiB`);
+    for (const state of nodes) context.say(`  ${summaryOf(state)}`);
+    expectNone(nodes.flatMap(slotViolations));
   }
-  return samples;
-}
-
-/** The sample with the highest p99. */
-export function worstOf(samples: readonly Sample[]): Sample {
-  return samples.reduce((worst, sample) => (sample.p99 > worst.p99 ? sample : worst));
-}
-
-/**
- * The two rows and their plots.
- * @param load notes of both
- * @param worstNotes what happened in the worst minute
- */
-export function measurementOf(
-  samples: readonly Sample[],
-  load: readonly string[],
-  worstNotes: readonly string[],
-): Measurement {
-  return {
-    rows: [memoryRow(samples, load), latencyRow(samples, [...load, ...worstNotes])],
-    series: [memorySeries(samples), ...latencySeries(samples)],
-  };
-}
-
-function memoryRow(samples: readonly Sample[], load: readonly string[]): RowResult {
-  const settled = samples.slice(Math.ceil(samples.length * SETTLING_SHARE)).map(({ memoryMib }) => memoryMib);
-  const half = Math.floor(settled.length / 2);
-  const [before, after] = [settled.slice(0, half), settled.slice(half)].map((some) => Math.max(...some));
-  const notes = [...load, `most in the first half, once settled, ${before} MiB, in the second ${after} MiB`];
-  const row = { id: soak.id, title: soak.title, value: Math.max(...settled), unit: 'MiB', floor: 250, goal: 150 };
-  return { ...row, lessIsBetter: true, notes };
-}
-
-function latencyRow(samples: readonly Sample[], notes: readonly string[]): RowResult {
-  const middle = median(samples.map(({ p99 }) => p99));
-  const { minute, p99 } = worstOf(samples);
-  const value = digits(p99 / Math.max(middle, Number.EPSILON));
-  const worst = `the worst ended at minute ${minute}: p99 ${p99} ms; the median of the p99s is ${digits(middle)} ms`;
-  const [id, title] = ['soak-p99', 'p99 of the worst interval, relative to the median one'];
-  return {
-    id,
-    title,
-    value,
-    ratio: value,
-    unit: '×',
-    floor: FLOOR,
-    goal: GOAL,
-    lessIsBetter: true,
-    notes: [worst, ...notes],
-  };
-}
-
-function memorySeries(samples: readonly Sample[]): Series {
-  const points = samples.map(({ minute: x, memoryMib: y }) => ({ x, y }));
-  return { id: 'soak', title: 'Memory under a long load', x: 'minutes', y: 'MiB, the node that needs most', points };
-}
-
-/** The p99s, and where the floor and the goal lie. */
-function latencySeries(samples: readonly Sample[]): Series[] {
-  const middle = median(samples.map(({ p99 }) => p99));
-  const line = (name: string, yOf: (sample: Sample) => number): Series => {
-    const points = samples.map((sample) => ({ x: sample.minute, y: yOf(sample) }));
-    const title = `Latency under a long load: ${name}`;
-    return { id: `soak-${name}`, title, x: 'minutes', y: 'ms, w=2, half of the full rate', points };
-  };
-  return [
-    line('p99 of each minute', ({ p99 }) => p99),
-    line(`floor, ${FLOOR} medians`, () => FLOOR * middle),
-    line(`goal, ${GOAL} medians`, () => GOAL * middle),
-    line('p50 of each minute', ({ p50 }) => p50),
+  await workload.expectEachEntryOnce();
+  await untilWell(cluster);
+  await expectSameLogs(cluster.nodes);
+  const load = [
+    `${minutes} minutes of ${RATE} appends/s, w=majority; ${samples.at(-1)?.head} entries at the end`,
+    `${faults.summary}; ${workload.tally.summary}`,
   ];
+  for (const line of load) context.say(line);
+  expectNone(growthViolations(samples));
+  const worst = worstOf(samples);
+  return measurementOf(samples, load, [`${worst.machine}; ${worstPauses(directory, cluster.nodes, worst)}`]);
+}
+
+async function interval(parts: Soak, seconds: number): Promise<Omit<Sample, 'minute'>> {
+  const { cluster, workload, faults, directory } = parts;
+  const startedAt = performance.now();
+  await workload.during(() => faults.strike());
+  // Slow faults lengthen the interval, so that the load always has time to show a leak in the new roles.
+  const calmSeconds = Math.max(seconds / 2, seconds - (performance.now() - startedAt) / 1000);
+  const watch = new MachineWatch();
+  const from = Date.now();
+  const { p50, p99 } = await workload.calmly(calmSeconds);
+  const calm = { from, to: Date.now(), p50, p99, machine: watch.end() };
+  const memoryMib = Math.round(Math.max(...cluster.nodes.map((node) => node.memoryBytes())) / MIB);
+  const head = await (await untilWell(cluster)).position();
+  const nodes = await Promise.all(cluster.nodes.map((node) => probe(node, directory)));
+  return { ...calm, memoryMib, head, nodes };
+}
+
+function expectNone(violations: readonly string[]): void {
+  if (violations.length > 0) throw new Error(`the soak found a leak: ${violations.join('; ')}`);
 }
 
 /** @throws Error if the disk lacks space for so many entries on each node, and half as much again */
 function expectSpace(directory: string, entries: number): void {
   const stats = statfsSync(directory);
   const free = stats.bavail * blockBytesOf(stats);
-  const needed = entries * ENTRY_BYTES * (SECONDARIES + 1) * 1.5;
+  const needed = entries * ENTRY_BYTES * NODES * 1.5;
   if (free >= needed) return;
   const gib = (bytes: number) => `${(bytes / GIB).toFixed(1)} GiB`;
   const lacking = `the soak needs ${gib(needed)} in ${directory}, and ${gib(free)} are free`;

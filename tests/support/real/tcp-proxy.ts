@@ -179,6 +179,8 @@ class Pair {
 }
 
 export class TcpProxy {
+  /** The number of connections so far, including the closed ones. */
+  accepted = 0;
   private readonly pairs = new Set<Pair>();
   private slowness: Slowness = {};
   private isPartitioned = false;
@@ -264,6 +266,7 @@ export class TcpProxy {
   private accept(socket: Socket): void {
     const pair = new Pair(socket, () => this.pairs.delete(pair));
     this.pairs.add(pair);
+    this.accepted += 1;
     if (this.isPartitioned) pair.freeze();
     else pair.open(this.target, this.slowness);
   }

@@ -1,9 +1,9 @@
-import { measurementOf, type Sample, worstOf } from '#bench/rows/soak';
+import { measurementOf, type Sample, worstOf } from '#bench/soak/results';
 
 /** A minute each. */
 function samplesOf(...p99s: readonly number[]): Sample[] {
   return p99s.map((p99, at) => {
-    return { from: at, to: at + 1, minute: at + 1, p50: 1, p99, memoryMib: 100 + at, machine: '' };
+    return { from: at, to: at + 1, minute: at + 1, p50: 1, p99, memoryMib: 100 + at, machine: '', head: 0, nodes: [] };
   });
 }
 
@@ -16,7 +16,6 @@ describe('the soak', () => {
     expect(row).toMatchObject({ value: 8.18, floor: 10, goal: 5, lessIsBetter: true });
     expect(row?.notes).toEqual([
       'the worst ended at minute 3: p99 90 ms; the median of the p99s is 11 ms',
-      'load',
       'what happened',
     ]);
   });
