@@ -225,15 +225,15 @@ export class Consumer {
   /**
    * Rejects with the error of a trim, unless this instance's position is outdated. While the instance was cut
    * off, another one may have taken over and handled the trimmed input. This instance is then merely fenced,
-   * and the trim's advice to rewind would repeat entries. Resolves only if a stop interrupts the check.
+   * and the trim's advice to rewind would repeat entries. If a stop interrupts the check, the trim is
+   * reported, because the run has failed before the stop and may have abandoned a batch.
    */
-  private async reportTrim(trimmed: unknown): Promise<void> {
+  private async reportTrim(trimmed: unknown): Promise<never> {
     const { stopping } = this.job;
     try {
       await this.checkpoint.checkNotOvertaken(stopping);
     } catch (error) {
-      if (stopping.aborted) return;
-      throw error;
+      if (!stopping.aborted) throw error;
     }
     throw trimmed;
   }

@@ -1,4 +1,5 @@
 /** An instance is cut off from the log, and a trim passes its position meanwhile. */
+import { once } from 'node:events';
 import { RlogClient } from '#client/index';
 import { messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
@@ -18,8 +19,11 @@ function running(worker) {
   return worker;
 }
 
-/** Starts an instance that has handled one entry, and then holds its requests back until `reconnect`. */
-async function cutOffInstance(options) {
+/**
+ * Starts an instance that has handled one entry, and then holds its requests back until `reconnect`. With
+ * `stillHandling`, the instance is cut off while that function handles the entry.
+ */
+async function cutOffInstance(options, stillHandling?: (signal: AbortSignal) => Promise<void>) {
   const { url, stop } = await startLoneMaster(undefined, { store: await trimmableStore(), bodyBytesMax: 2 ** 20 });
   stops.push(stop);
   const log = new RlogClient({ urls: [url] });
@@ -32,12 +36,17 @@ async function cutOffInstance(options) {
   };
   const seen = [];
   const instance = running(
-    new RlogClient({ urls: [url], fetch: through }).consume('worker', { ...INPUT, ...options }, (entries) => {
-      seen.push(...messagesOf(entries));
-    }),
+    new RlogClient({ urls: [url], fetch: through }).consume(
+      'worker',
+      { ...INPUT, ...options },
+      (entries, { signal }) => {
+        seen.push(...messagesOf(entries));
+        return stillHandling?.(signal);
+      },
+    ),
   );
   await append('a');
-  await instance.caughtUp();
+  await (stillHandling ? eventually('the handler runs', () => expect(seen).toEqual(['a'])) : instance.caughtUp());
   let reconnect: () => void;
   reconnected = new Promise((resolve) => {
     reconnect = resolve;
@@ -82,6 +91,17 @@ it.each([
   const { instance, append, relieve, trimAll, reconnect } = await cutOffInstance({ standby });
   if (standby) await append('b');
   if (isRelieved) await relieve();
+  await append('unhandled');
+  await trimAll();
+  reconnect();
+  await expect(instance.done).rejects.toMatchObject({ reason: 'trimmed' });
+});
+
+it('a stop does not hide the trim for which a batch was abandoned', async () => {
+  const { instance, append, trimAll, reconnect } = await cutOffInstance({}, async (signal) => {
+    await once(signal, 'abort');
+    void instance.stop();
+  });
   await append('unhandled');
   await trimAll();
   reconnect();
