@@ -179,7 +179,8 @@ export class AmqpLink<Ready> implements Anchor {
 
   /**
    * Closes the session gracefully, and starts no other. May be called in any state, and resolves within two
-   * seconds.
+   * seconds. A connection that is still opening, or that the broker has blocked, is dropped instead. RabbitMQ
+   * logs that as an unexpected close, which is harmless.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();

@@ -6,7 +6,8 @@
  *
  * Damage is judged by the same scan that opens a store (disk/segments/log-scan.ts). A running node changes
  * its files between two reads, so its newest records may be missing or look torn. A purge can even remove or
- * split files meanwhile. A fault is therefore reported only when the next scan finds it again.
+ * split files meanwhile. A fault is therefore reported only when the next scan finds it again. Entries
+ * that are trimmed during the inspection may be missing from its output.
  */
 
 import { join } from 'node:path';

@@ -11,6 +11,7 @@
  *
  * A member's queue is deleted and declared again if it exists with other arguments (another QUEUE_MAX_BYTES
  * or type), or if it is a classic queue whose broker is down. The member then fetches what the queue held.
+ * After a partition, a member may still be attached to its old queue. It then fetches until it reconnects.
  *
  * If the broker refuses a queue, that queue is skipped, and its member gets only what it fetches. For
  * example, RabbitMQ can neither delete nor declare a classic queue whose broker is down, unless it uses the

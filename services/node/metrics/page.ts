@@ -78,6 +78,8 @@ export class MetricsPage {
     const registry = new Registry();
     registry.setDefaultLabels({ log: this.settings.logName, node: this.settings.nodeId });
     for (const name of Object.keys(METRICS) as MetricName[]) registry.registerMetric(this.metric(name));
+    // `promtool check metrics` objects to the names of the gauges `nodejs_active_*_total`. They are
+    // prom-client's standard metrics, so they keep those names.
     collectDefaultMetrics({ register: registry });
     return registry;
   }

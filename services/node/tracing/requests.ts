@@ -21,7 +21,8 @@ export interface TracedRequest {
 
 /**
  * The limit on remembered requests, which take about 2 MB. Far fewer requests than that wait at a master for
- * their entries to be sent in a batch.
+ * their entries to be sent in a batch. If a member fetches the entries of an older request, that request's
+ * trace ends at the master.
  */
 const REQUESTS_MAX = 10_000;
 

@@ -25,7 +25,7 @@
  * - A node that has a full disk or is no voter lets the others try first. So does a node that has met another
  *   log, so that the log which most nodes hold gets a master.
  *
- * The README of services/promotable lists all the timers.
+ * services/promotable/README.md lists the files with the other timers of an election.
  */
 import { announceMs, DEFAULT_MS_MIN, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 

@@ -224,7 +224,10 @@ export class Campaign {
     this.sendVoteRequest(now, out);
   }
 
-  /** Broadcasts the vote request, if it may be sent yet, and schedules its repetition. */
+  /**
+   * Broadcasts the vote request, if it may be sent yet, and schedules its repetition. A failover waits for
+   * the votes, so the request is repeated quickly for one election timeout, and then once per heartbeat.
+   */
   sendVoteRequest(now: number, out: MasterEffect[]): void {
     const { heartbeatIntervalMs: intervalMs, isNominated = false } = this.options;
     // A nominated node requests votes before its own is durable, but only for a limited time. If its disk has

@@ -105,6 +105,8 @@ export class ElectionTimer {
 
   /**
    * The queue to probe and the time from which to do so, or null if no queue is known or it is already gone.
+   * The probes begin once the master is late, a quarter of the timeout after its last message. A master that
+   * announces itself in time therefore causes none.
    */
   get probe(): QueueProbe | null {
     const { replyQueue } = this;

@@ -12,6 +12,9 @@
  * - A *probe* reads where the record is estimated to be. It is a *hit* if it finds a header, and otherwise a
  *   *miss*.
  * - A *hop* reads only the next header after a read point, which is cheaper among large records.
+ *
+ * A search reads about 5 KiB among small records. The tests allow 128 KiB per entry, for mixes of records up
+ * to the largest size.
  */
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';

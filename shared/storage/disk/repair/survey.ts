@@ -1,6 +1,7 @@
 /**
  * Finds the *prefix* of the log that a repair keeps when the store does not open (plan.ts). The survey
- * changes no file.
+ * changes no file. It scans the log without the checkpoint, so even a damaged promise.json costs a scan of
+ * the whole log, before the node's `/livez` answers.
  *
  * The prefix has the records and holes up to the first damage that does not qualify as a hole. Only damage to
  * committed records qualifies, within limits on the size and number of holes (segments/damage-policy.ts). If
