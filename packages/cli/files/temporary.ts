@@ -29,6 +29,7 @@ export async function removedAfter<Result>(path: string, work: () => Promise<Res
 /**
  * Calls `use` with an empty file in a private folder under TMPDIR. If the system can name the open file
  * through /dev/fd, the file is unlinked first, so that not even SIGKILL leaves its content behind.
+ * Windows has no /dev/fd, so a killed command leaves the file there.
  */
 export async function withTemporaryFile<Result>(
   use: (path: string, file: FileHandle) => Promise<Result>,

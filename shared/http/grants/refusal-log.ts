@@ -22,8 +22,9 @@ const UNLOGGED_PATHS: ReadonlySet<string> = new Set(['/metrics', '/state']);
 
 export class RefusalLog {
   /**
-   * The tally of each pair of problem and grant. Tallies are never removed, but their number is bounded by
-   * the grant names that GRANTS_FILE has had since this app was built.
+   * The tally of each pair of problem and grant. Its `total` also counts the refusals that were not logged.
+   * Tallies are never removed, but their number is bounded by the grant names that GRANTS_FILE has had since
+   * this app was built.
    */
   private readonly tallies = new Map<string, { total: number; loggedAt: number }>();
 

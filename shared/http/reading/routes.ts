@@ -284,6 +284,9 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
 /**
  * Returns the last committed seq before the start of a new tail, or the bare seq with which a client resumes.
  * Returns null if that bare seq is not committed, or if the client resumes with a token.
+ *
+ * The result is never beyond the commit. If a tail with `fromTime` reconnects before its first event, it can
+ * therefore get entries from before that time, namely those that were uncommitted when it began.
  */
 function seqBeforeTail(resume: ResumePoint | null, from: number, commit: number): number | null {
   if (resume === null) return Math.min(from - 1, commit);
