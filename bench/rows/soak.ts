@@ -6,7 +6,8 @@
  * 2. The load goes on without faults. Only this part counts for the latency, and no request may fail in it.
  * 3. The load ends, and the nodes are probed.
  *
- * The faults come first because a change of role renews a node's slots, which would hide a leak.
+ * A change of role frees what the former role has leaked. The faults therefore come first in each interval,
+ * and the second half of the run keeps one master: only secondaries lose their connections.
  */
 import { statfsSync } from 'node:fs';
 import { blockBytesOf } from '#storage/disk/io/block-size';
@@ -64,7 +65,8 @@ async function run(context: BenchContext, parts: Soak): Promise<Measurement> {
   const samples: Sample[] = [];
   await workload.fill();
   for (let number = 1; number <= count; number += 1) {
-    const sample = { ...(await interval(parts, seconds)), minute: digits((number * seconds) / 60) };
+    const strike = () => (number <= count / 2 ? faults.changeMaster() : faults.spareMaster());
+    const sample = { ...(await interval(parts, seconds, strike)), minute: digits((number * seconds) / 60) };
     samples.push(sample);
     const { minute, p50, p99, memoryMib, nodes } = sample;
     context.say(`${minute} of ${minutes} minutes: p50 ${p50}, p99 ${p99} ms; ${memoryMib} MiB`);
@@ -84,10 +86,10 @@ async function run(context: BenchContext, parts: Soak): Promise<Measurement> {
   return measurementOf(samples, load, [`${worst.machine}; ${worstPauses(directory, cluster.nodes, worst)}`]);
 }
 
-async function interval(parts: Soak, seconds: number): Promise<Omit<Sample, 'minute'>> {
-  const { cluster, workload, faults, directory } = parts;
+async function interval(parts: Soak, seconds: number, strike: () => Promise<void>): Promise<Omit<Sample, 'minute'>> {
+  const { cluster, workload, directory } = parts;
   const startedAt = performance.now();
-  await workload.during(() => faults.strike());
+  await workload.during(strike);
   // Slow faults lengthen the interval, so that the load always has time to show a leak in the new roles.
   const calmSeconds = Math.max(seconds / 2, seconds - (performance.now() - startedAt) / 1000);
   const watch = new MachineWatch();

@@ -9,8 +9,9 @@ import { untilWell } from '../rows/failover';
 const LEAD_MS = 500;
 
 export class Faults {
-  private strikes = 0;
+  private cuts = 0;
   private closed = 0;
+  private transfers = 0;
 
   /** @param proxies lie between each node and the broker, in the order of the nodes */
   constructor(
@@ -22,24 +23,33 @@ export class Faults {
    * Closes the broker connections of the next node, and transfers the leadership. Ends when all nodes are
    * well.
    */
-  async strike(): Promise<void> {
+  async changeMaster(): Promise<void> {
     await pause(LEAD_MS);
-    await this.cut(this.strikes % this.proxies.length);
+    await this.cutNext(this.cluster.nodes);
     await this.transfer(await untilWell(this.cluster));
-    this.strikes += 1;
+  }
+
+  /** Closes the broker connections of the next secondary. Ends when all nodes are well. */
+  async spareMaster(): Promise<void> {
+    await pause(LEAD_MS);
+    const leader = await untilWell(this.cluster);
+    await this.cutNext(this.cluster.nodes.filter((node) => node !== leader));
+    await untilWell(this.cluster);
   }
 
   get summary(): string {
-    return `${this.strikes} transfers, ${this.closed} closed broker connections`;
+    return `${this.transfers} transfers, ${this.closed} closed broker connections`;
   }
 
-  private async cut(at: number): Promise<void> {
-    const proxy = this.proxies[at] as TcpProxy;
-    const { id } = this.cluster.nodes[at] as BenchNode;
+  private async cutNext(candidates: readonly BenchNode[]): Promise<void> {
+    const node = candidates[this.cuts % candidates.length] as BenchNode;
+    const proxy = this.proxies[this.cluster.nodes.indexOf(node)] as TcpProxy;
+    const { id } = node;
     const { connections, accepted } = proxy;
     if (connections === 0) throw new Error(`${id} has no broker connection that could be closed`);
-    proxy.cut(this.strikes % 2 === 0 ? 'RST' : 'FIN');
+    proxy.cut(this.cuts % 2 === 0 ? 'RST' : 'FIN');
     await eventually(`${id} replaces its broker connections`, async () => proxy.accepted >= accepted + connections);
+    this.cuts += 1;
     this.closed += connections;
   }
 
@@ -51,9 +61,10 @@ export class Faults {
   private async transfer(leader: BenchNode): Promise<void> {
     const { cluster } = this;
     const others = cluster.nodes.filter((node) => node !== leader);
-    const successor = others.at(this.strikes === 0 ? -1 : 0) as BenchNode;
+    const successor = others.at(this.transfers === 0 ? -1 : 0) as BenchNode;
     await libraryClient(cluster.dist, ...cluster.nodes.map(({ url }) => url)).transfer(successor.id);
     const { id } = await untilWell(cluster);
     if (id !== successor.id) throw new Error(`${id} leads after the transfer to ${successor.id}`);
+    this.transfers += 1;
   }
 }
