@@ -1,7 +1,7 @@
 /**
  * Keeps the names of the log's consumers for `GET /consumers`, because the indexes hold only hashes of names.
  * It also keeps each consumer's *input*: the selection of entries that the consumer reads. Both outlive a
- * trim.
+ * trim. But a node that joins after all of a consumer's entries were trimmed does not learn its name.
  *
  * The list may have stale names, for example after a truncation, so a reader checks each name against the
  * stream index. Entries are identified by seq here, not by record index.

@@ -5,6 +5,8 @@
  * version at which the rewind was checked, so it conflicts if a running instance commits in between. The
  * rewind then appends an unconditional fence entry, which stops that instance, and tries again.
  *
+ * A rewind is itself an entry, so it is lost if retention trims it before the consumer starts.
+ *
  * The `message` of a position entry describes the consumer's input. If the last position entry was trimmed,
  * `keptInput` looks the input up in the node's list of consumers.
  */

@@ -63,7 +63,7 @@ export type StreamOf = (name: string, line: number) => string | null;
 
 /**
  * Returns the name under which a stream is imported, or `SKIPPED`. Returns null if the name is invalid and no
- * option applies to it.
+ * option applies to it. A rename takes precedence over a skip.
  */
 export function importedStream(name: string, values: StreamValues): string | null {
   const renamed = values['--rename-stream']?.get(name);

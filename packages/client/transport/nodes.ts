@@ -35,7 +35,12 @@
  * - A *search* probes several nodes to find the best one for a read (`Search` in cluster.ts).
  *
  * All times are in milliseconds. Except for a caller's deadline, they are readings of a clock that stops
- * while the application is paused (clock.ts). docs/limits.md lists the delays that result.
+ * while the application is paused (clock.ts). docs/limits.md lists the usual delays that result. Two rarer
+ * faults cost more:
+ *
+ * - If the master hangs behind a TCP balancer without health checks, a call takes up to 8 s longer.
+ * - If the network drops the connections without a reset, an append takes up to 6 s longer. It can take 20 s
+ *   if the client can probe only secondaries while other calls wait for `w=all`.
  */
 
 import {

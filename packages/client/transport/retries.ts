@@ -44,6 +44,9 @@ const SERVED_MS = { min: 250, max: 1_000 };
  * While a token may be rotating, denials are retried for `lastsMs`, with `pauseMs` between the attempts. The
  * client and the nodes do not see a new token at the same instant, because a node polls its token file every
  * second.
+ *
+ * Behind a least-connections balancer, all nodes must get the new token within `lastsMs`. A node that still
+ * rejects the token is idle, so the balancer can send it every retry.
  */
 const ROTATION = { lastsMs: 5_000, pauseMs: 250 };
 /**

@@ -16,7 +16,8 @@ export interface TransportRequest {
   readonly signal: AbortSignal;
   /**
    * Replaces the pooled connections to the host, because a load balancer chooses a node only for a new
-   * connection.
+   * connection. A browser cannot force a new connection, so a web page should list the URLs of the nodes
+   * instead of a balancer.
    */
   readonly isFresh?: boolean;
   /**

@@ -4,6 +4,8 @@
  * Since 3.13, RabbitMQ converts a message for a stream to AMQP 1.0. It parses any 36 bytes after `urn:uuid:`
  * as a UUID, and closes the publisher's connection if that fails (`mc_util:urn_string_to_uuid`). AMQP does
  * not show whether a client's queue is a stream, so the rule applies to every queue.
+ *
+ * A valid UUID is published, but RabbitMQ 4 delivers it from a stream in lower case.
  */
 import { isShortString } from './short-string';
 

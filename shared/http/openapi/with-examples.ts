@@ -1,4 +1,9 @@
-/** Adds an example request to an operation of the document, so that tools build a request that works. */
+/**
+ * Adds an example request to an operation of the document, so that tools build a request that works.
+ *
+ * Postman needs two import settings for that: generate parameters from examples, and turn optional parameters
+ * off. Otherwise it sends every parameter with an invented value.
+ */
 import type { Example } from './examples';
 
 type Json = Readonly<Record<string, unknown>>;

@@ -14,6 +14,9 @@
  * The stream can also have gaps. If the session or channel ends between a nack and its retry, the next run
  * continues after the highest seq and skips the nacked entries. Entries that were trimmed before they were
  * published are missing too. Readers drop the duplicates, and read the gaps over HTTP (docs/amqp.md).
+ *
+ * A restarted broker in a cluster refuses readers with 406 until its replica of the stream runs. A reader
+ * must then retry, or use another broker.
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';

@@ -334,7 +334,8 @@ export class Admission {
    *
    * Clients do not retry after a final answer, such as a conflict, so a master that has been replaced must
    * not give one from its stale log. An answer that could be stale therefore waits for a read round
-   * (leadership/read-rounds.ts).
+   * (leadership/read-rounds.ts). If no majority answers within UNHEALTHY_AFTER_MS, the client gets 503, even
+   * if its `timeoutMs` is shorter.
    */
   private reject(event: Append | Await, outcome: AppendAnswer, step: AdmissionStep, isExpired = false): void {
     const { master } = this;
