@@ -17,6 +17,7 @@ import * as https from 'node:https';
 const [path = '/readyz'] = process.argv.slice(2);
 const { HTTP_PORT, HTTP_TLS_CERT_FILE, HTTP_TLS_KEY_FILE, HTTP_TLS_PEER_CERT_FILE, HTTP_TLS_PEER_KEY_FILE } =
   process.env;
+// For mutual TLS, the check presents the client certificate with which the node calls other nodes.
 const [cert, key] = HTTP_TLS_PEER_CERT_FILE
   ? [HTTP_TLS_PEER_CERT_FILE, HTTP_TLS_PEER_KEY_FILE]
   : [HTTP_TLS_CERT_FILE, HTTP_TLS_KEY_FILE];

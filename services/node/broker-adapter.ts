@@ -47,7 +47,10 @@ export interface AdapterOptions {
   readonly silence: RetryPolicy;
 }
 
-/** The minimum is longer than a change of master takes, so that a failover does not start a probe. */
+/**
+ * The minimum is longer than a change of master takes, so that a failover does not start a probe. With the
+ * jitter, a node leaves a broker that is cut off from its cluster after 15 to 30 s.
+ */
 const SILENCE: RetryPolicy = { delayMsMin: 30_000, delayMsMax: 600_000 };
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Lets a proxy publish a node below a path, such as `https://example.com/log`. The path of PUBLIC_URL is the
  * node's base path. Handlers work with paths from the node's root: the app removes the base path from
- * requests, and adds it to the headers `Location` and `Link`.
+ * requests, and adds it to the headers `Location` and `Link`. A problem's `type` stays `/problems/NAME`.
  *
  * Requests are served both with and without the base path. A proxy may therefore strip it or keep it, and
  * links also work for a client that bypasses the proxy.

@@ -100,7 +100,10 @@ export const CLIENT_LIMITS: ClientLimits = Object.freeze({
 /** A consumer whose lag is measured. */
 export interface WatchedConsumer {
   readonly name: string;
-  /** The consumer's input stream. If it is null, the consumer's last position entry determines the input. */
+  /**
+   * The consumer's input stream. If it is null, the consumer's last position entry determines the input. If
+   * retention trims that entry, a node that joins later can learn the input only from this setting.
+   */
   readonly stream: string | null;
 }
 

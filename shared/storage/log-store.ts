@@ -76,7 +76,9 @@ export interface Shortage {
 
 /**
  * The source from which a scrub has read. `page-cache` means that some reads did not reach the device, so the
- * scrub may have missed damage under cached pages.
+ * scrub may have missed damage under cached pages. It is also the result if the scrub cannot confirm that it
+ * has read from the device. That happens on macOS, Windows, btrfs with compression, and ext4 with
+ * `data=journal`.
  */
 export type ScrubSource = 'disk' | 'page-cache';
 

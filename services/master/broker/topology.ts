@@ -16,7 +16,8 @@
  * If the broker refuses a queue, that queue is skipped, and its member gets only what it fetches. For
  * example, RabbitMQ can neither delete nor declare a classic queue whose broker is down, unless it uses the
  * metadata store Khepri (the default since 4.2). Each queue is declared on a channel of its own, so that a
- * refusal does not affect the other queues.
+ * refusal does not affect the other queues. The member gets no second queue under another name, because that
+ * would split its backlog when the broker returns.
  */
 
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';

@@ -7,6 +7,10 @@
  * - The client reads nothing for the time that the app allows (`stalledMs`).
  * - The node stops, changes its role or reopens its store.
  * - A record cannot be read.
+ * - The node has deleted trimmed records that the backup still needs. It keeps them for up to 10 minutes,
+ *   except for a purge or on a full disk.
+ *
+ * A backup takes no space on this node's disk, and works while the master's disk is full.
  */
 
 import { Readable } from 'node:stream';

@@ -10,6 +10,8 @@
  *   changes: one removes the old store, and the next adds the new one.
  * - A former master that is now a standby is removed from the voters too, but the lost stores go first. A
  *   lost store never votes again, whereas the standby can still take over.
+ * - An elected standby replaces the old master among the voters within milliseconds. If a secondary loses its
+ *   disk in that moment, the log may need a force.
  * - A voter is removed only if the remaining live voters can commit the change. A configuration takes effect
  *   as soon as it is appended, so the log would otherwise stop. The removed node might then be the only one
  *   that still has the former configuration.
