@@ -104,7 +104,7 @@ class Publisher {
   ) {}
 
   static async open(url: string, log: string): Promise<Publisher> {
-    const connection = await connect(url);
+    const connection = await connect(url, { noDelay: true });
     const channel = await connection.createChannel();
     const { queue: replyTo } = await channel.assertQueue('', { exclusive: true });
     const body = Buffer.from(EVENT);

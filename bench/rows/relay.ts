@@ -57,7 +57,8 @@ export const relay: Row = {
 
 function plainTo(url: string): Publish {
   return async (exchange) => {
-    const connection = await connect(url);
+    // The relay turns Nagle's algorithm off, so its baseline must too.
+    const connection = await connect(url, { noDelay: true });
     const channel = await connection.createConfirmChannel();
     let sent = 0;
     const next = (): void => {
