@@ -1,6 +1,6 @@
 /** The ways from a client to the nodes: their URLs, or haproxy. */
 import { freePortRow } from '#testing/free-port-row';
-import { startHttpBalancer, startTcpBalancer } from '#tests/support/real/reverse-proxies';
+import { missingTools, startHttpBalancer, startTcpBalancer } from '#tests/support/real/reverse-proxies';
 
 export type Way = 'list' | 'tcp' | 'roundrobin' | 'leastconn';
 
@@ -13,6 +13,7 @@ export async function withAddresses<Result>(
 ): Promise<Result> {
   const urls = nodes.map(({ url }) => url);
   if (way === 'list') return use(urls);
+  if (missingTools.includes('haproxy')) throw new Error('this row needs haproxy, which is not on the PATH');
   const own = [`http://127.0.0.1:${await freePortRow(1)}`];
   const stop = way === 'tcp' ? startTcpBalancer(folder, own, urls) : startHttpBalancer(folder, own, urls, way);
   return use(own).finally(stop);
