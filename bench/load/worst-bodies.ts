@@ -47,10 +47,10 @@ const SINGLE = { headers: { 'Content-Type': 'application/json' }, status: 400 };
 export const WORST_BODIES: readonly WorstBody[] = [
   { id: 'minimal', title: '100,000 empty messages', build: minimal, status: 201 },
   { id: 'events', title: '100,000 events with ids', build: events, status: 201 },
-  { id: 'events-retry', title: 'a retry of those events', build: null, status: 200 },
-  { id: 'events-retry-each', title: 'a retry of those events, atomic=false', build: null, ...SEPARATE },
+  { id: 'events-retry', title: 'a retry of 100,000 events', build: null, status: 200 },
+  { id: 'events-retry-each', title: 'a retry of 100,000 events, atomic=false', build: null, ...SEPARATE },
   { id: 'headers', title: '32 new header names per line', build: headerNames, status: 201 },
-  { id: 'headers-retry', title: 'a retry of those header lines', build: null, status: 200 },
+  { id: 'headers-retry', title: 'a retry of the lines with header names', build: null, status: 200 },
   {
     id: 'streams',
     title: '100,000 positions in 1,000 streams, gzip',
