@@ -1,4 +1,4 @@
-/** The README's headline figures are those of the performance page, which it may round. */
+/** The performance page measures one commit. The README's headline figures are that page's, and may be rounded. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -29,4 +29,9 @@ test.each(SOURCES)('the figure in %s comes from the row %s', (pattern, title, co
 
 test('the README has no other figure than these and the number of callers', () => {
   expect(HEADLINES.replaceAll('64 callers', '').match(/\d+(?:[.,]\d+)*/g)).toHaveLength(SOURCES.length);
+});
+
+test('every table of the performance page comes from the same commit', () => {
+  const commits = pageAt('docs/performance.md').match(/\bCommit [^,]+/g);
+  expect([...new Set(commits)]).toEqual([expect.stringMatching(/^Commit [0-9a-f]{8}$/)]);
 });
