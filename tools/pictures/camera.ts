@@ -9,8 +9,8 @@ import { packPng, type Screenshot } from './png';
 const SHARPNESS = 2;
 /** Between two pictures of a film, in ms, where the machine is fast enough. */
 const FRAME_MS = 100;
-/** A film is a picture for a page of text. */
-const BYTES_MAX = 600_000;
+/** A film must load quickly in a page of text. The lab's film has about 610 kB at the full frame rate. */
+const BYTES_MAX = 750_000;
 
 /** A part of a page, in its own pixels. */
 export interface Clip {
