@@ -108,7 +108,7 @@ export class OwnEntries {
   checkUnambiguous(ref: EntryRef): void {
     if (typeof ref !== 'number' || this.find(ref)?.isAmbiguous !== true) return;
     const message = `two appends of this client were given seq ${ref}, so one of them was lost; pass the receipt instead of the seq`;
-    throw new RlogError(message, 'unknown');
+    throw new RlogError(message, false);
   }
 
   /**

@@ -155,7 +155,10 @@ describe('a bare seq', () => {
     await log.append('lost');
     failOver(1, 1);
     const kept = await log.append('kept');
-    await expect(log.waitFor(2)).rejects.toThrow('two appends of this client were given seq 2');
+    await expect(log.waitFor(2)).rejects.toMatchObject({
+      message: expect.stringContaining('two appends of this client were given seq 2'),
+      stored: false,
+    });
     expect(await log.waitFor(kept)).toMatchObject({ committed: true });
   });
 
