@@ -18,7 +18,8 @@ const RELEASE_0_5 = 'f943f7ec';
 const RELEASE_0_6 = '6e71cdae';
 const RELEASE_0_7 = 'e1d63d89';
 const RELEASE_0_8 = '2e1bf778';
-const RELEASES_BETWEEN = [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7];
+const RELEASE_0_9 = '816ffadd';
+const RELEASES_BETWEEN = [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8];
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
 /** Unpaced, the load takes a whole core while the test waits for a restart. */
@@ -157,7 +158,7 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 
-it.each([...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_8])(
+it.each([...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_9])(
   'a cluster of %s is upgraded under load, and can roll back',
   (commit) =>
     onClusterOf(commit, async (cluster, former) => {
@@ -174,7 +175,7 @@ it.each([...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_8])(
     })(),
 );
 
-it.each([RELEASE_0_2, ...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_8])(
+it.each([RELEASE_0_2, ...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_9])(
   'promotable nodes of %s are upgraded under load, and fail over in every mix',
   (commit) =>
     onClusterOf(
