@@ -6,21 +6,13 @@
  * then still sends that domain in `Host`.
  */
 import type { Context } from 'koa';
+import { isLoopback } from '#process/loopback';
 import { PROBLEM_KINDS, type Problem } from './problem';
 
 /** The host on which a node listens, and its PUBLIC_URL if that is set. */
 export interface Address {
   readonly host: string;
   readonly publicUrl: string | null;
-}
-
-/**
- * Returns whether a bare host name or IP address, without port or brackets, is a loopback name or address.
- */
-export function isLoopback(host: string): boolean {
-  const name = host.toLowerCase();
-  if (name === 'localhost' || name.endsWith('.localhost') || name === '::1') return true;
-  return /^(?:::ffff:)?127(?:\.[0-9]{1,3}){3}$/.test(name);
 }
 
 /**
