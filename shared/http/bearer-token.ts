@@ -20,8 +20,6 @@ import { type AccessToken, RIGHTS, type Right, readTokenFile, TOKEN_VARIABLES } 
 import { readOnChange } from '#process/file-watch';
 import type { GrantsFile } from '#process/grants/file';
 import { UNNAMED } from '#process/grants/grant';
-import { logEvent } from '#process/logger';
-import { isPlaceholder, PLACEHOLDER_FAULT } from '#process/placeholder';
 import { ActiveToken, digestOf } from './active-token';
 import { GrantGuard, needsOperator, routeRefusal } from './grants/guard';
 import { INSUFFICIENT_SCOPE } from './grants/permit';
@@ -53,26 +51,14 @@ export function tokenGuard(
   const activeTokens = tokens.map((setting) => {
     const { file } = setting;
     const token = ActiveToken.of(setting);
-    if (file === null) return token;
-    const reread = (): void => {
-      const text = readTokenFile(file);
-      token.replace(text);
-      const variable = `${TOKEN_VARIABLES[setting.right]}_FILE`;
-      if (isPlaceholder(text))
-        logEvent(logger, 'warn', 'settings.suspicious', { variable, message: PLACEHOLDER_FAULT });
-    };
-    readOnChange([file], reread, { logger, until: stopping });
+    if (file !== null) readOnChange([file], () => token.replace(readTokenFile(file)), { logger, until: stopping });
     return token;
   });
   const grantGuard = grants && GrantGuard.of(grants);
   // A grant must not share a token with a token setting. A changed token file can cause or end such a clash,
   // so it also reloads the grants.
   const files = tokens.flatMap(({ file }) => file ?? []);
-  const reload = (): void => {
-    grantGuard?.reload(new Map(tokens.map(digestAndVariableOf)));
-    for (const message of grants?.suspicions ?? [])
-      logEvent(logger, 'warn', 'settings.suspicious', { variable: 'GRANTS_FILE', message });
-  };
+  const reload = (): void => grantGuard?.reload(new Map(tokens.map(digestAndVariableOf)));
   if (grants) readOnChange([grants.file, ...files], reload, { logger, until: stopping });
   return (ctx) => {
     const given = /^bearer +(.*)$/i.exec(ctx.req.headers.authorization ?? '')?.[1];

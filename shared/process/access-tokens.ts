@@ -8,7 +8,8 @@ import { hash } from 'node:crypto';
 import { decodeText } from './credential-file';
 import { readNamedFile } from './file-error';
 import { GrantsFile, sharedTokenFault } from './grants/file';
-import { tokenField, tokenIn } from './setting-fields';
+import { isPlaceholder, PLACEHOLDER_FAULT } from './placeholder';
+import { tokenIn } from './setting-fields';
 import { type ReadText, type SettingFields, type SettingRelation, type SettingValues, settingField } from './settings';
 
 /** The rights that a token can give, in ascending order. Each right includes the ones before it. */
@@ -27,11 +28,11 @@ export interface AccessToken {
 
 export function tokenFields() {
   return {
-    READ_TOKEN: tokenField(),
+    READ_TOKEN: accessTokenField(),
     READ_TOKEN_FILE: tokenFileField(),
-    APPEND_TOKEN: tokenField(),
+    APPEND_TOKEN: accessTokenField(),
     APPEND_TOKEN_FILE: tokenFileField(),
-    API_TOKEN: tokenField(),
+    API_TOKEN: accessTokenField(),
     API_TOKEN_FILE: tokenFileField(),
     GRANTS_FILE: settingField<GrantsFile | null>(openGrants, null),
   } satisfies SettingFields;
@@ -101,9 +102,19 @@ export function accessTokens(values: SettingValues<TokenFields>): readonly Acces
 
 /** Reads a token from its file. Throws an `Error` that says what is wrong, without quoting the token. */
 export function readTokenFile(file: string): string {
-  const read = tokenIn(decodeText(readNamedFile(file)));
+  const read = accessTokenIn(decodeText(readNamedFile(file)));
   if ('value' in read) return read.value;
   throw new Error(`the token in ${file} ${read.fault}`);
+}
+
+/** Reads the text of a token that this node will accept from its clients. */
+function accessTokenIn(text: string): ReadText<string> {
+  const read = tokenIn(text);
+  return 'value' in read && isPlaceholder(read.value) ? { fault: PLACEHOLDER_FAULT } : read;
+}
+
+function accessTokenField() {
+  return settingField<string | null>(accessTokenIn, null);
 }
 
 function tokenFileField() {

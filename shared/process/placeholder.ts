@@ -1,6 +1,6 @@
 /**
- * Recognises a token such as `${TOKEN}`, which a template should have replaced. Such a token is valid but
- * easy to guess, so the node warns about it.
+ * Recognises a token such as `${TOKEN}`, which a template should have replaced. Anybody can guess such a
+ * token, so a node refuses it in every variable and file.
  */
 
 /**
@@ -9,7 +9,8 @@
  */
 const PLACEHOLDER = /\$\{.+\}|\$\(.+\)|\{\{.+\}\}|^\$[A-Z_][A-Z0-9_]*$|^%[A-Z_][A-Z0-9_]*%$|^<.+>$/;
 
-export const PLACEHOLDER_FAULT = 'looks like the placeholder of a template, and is accepted as it is written';
+export const PLACEHOLDER_FAULT =
+  'looks like an unfilled variable or placeholder, which anybody could guess: use a random text, as from "openssl rand -hex 32"';
 
 export function isPlaceholder(token: string): boolean {
   return PLACEHOLDER.test(token);

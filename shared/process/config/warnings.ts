@@ -1,5 +1,4 @@
 /** Finds settings that do not prevent startup, but probably do not mean what the operator intended. */
-import { isPlaceholder, PLACEHOLDER_FAULT } from '../placeholder';
 import type { Environment, SettingFault } from '../settings';
 
 /**
@@ -23,7 +22,6 @@ function warningOf(variable: string, text: string): string | null {
   const count = Number.parseInt(text, 10);
   if (variable === 'LOG_FORMAT' && isLoggerFormat(text))
     return 'is ignored: it selects the format of the replicated log (2 or 3), not of logging';
-  if (variable.endsWith('_TOKEN') && isPlaceholder(text)) return PLACEHOLDER_FAULT;
   if (variable.endsWith('_AGE') && /^[0-9]+ ?m$/.test(text))
     return `is ${count} minutes: write ${count}M for months, or ${count}min to confirm`;
   const plausibleBytesMin = variable === 'RETENTION_BYTES' ? 2 ** 20 : 1000;

@@ -6,7 +6,6 @@
 import { hash } from 'node:crypto';
 import { decodeText } from '../credential-file';
 import { readNamedFile } from '../file-error';
-import { PLACEHOLDER_FAULT } from '../placeholder';
 import { covers, type Grant, RELOAD_FAILED } from './grant';
 import { type Grants, parseGrants } from './parse';
 
@@ -18,8 +17,6 @@ export class GrantsFile {
    * guessed tokens, so `/health` shows only a keyed hash of it (shared/http/grants/fingerprint.ts).
    */
   contentDigest = '';
-  /** The line numbers of the tokens that look like the placeholder of a template. */
-  #placeholders: readonly number[] = [];
   /**
    * The grants by the SHA-256 of their tokens, so that the timing of a lookup reveals nothing about a token.
    */
@@ -34,16 +31,7 @@ export class GrantsFile {
   /** The warnings for `/health`. Every named caller can read them, so they must not contain a token. */
   get warnings(): readonly string[] {
     const { failure } = this;
-    const failed = failure === null ? [] : [`${RELOAD_FAILED}, so the previous grants apply: ${failure}`];
-    return [...failed, ...this.suspicions.map((suspicion) => `GRANTS_FILE ${suspicion}`)];
-  }
-
-  /**
-   * Messages about probable mistakes in the current grants. Each is worded to follow the name of the file.
-   */
-  get suspicions(): readonly string[] {
-    const lines = this.#placeholders;
-    return lines.length === 0 ? [] : [`has a token in line ${lines.join(', ')} that ${PLACEHOLDER_FAULT}`];
+    return failure === null ? [] : [`${RELOAD_FAILED}, so the previous grants apply: ${failure}`];
   }
 
   /** @param digest the token's SHA-256, in hex */
@@ -64,13 +52,12 @@ export class GrantsFile {
    */
   reload(reserved: ReadonlyMap<string, string> = new Map()): void {
     try {
-      const { byToken, byUser, placeholders } = parseGrants(decodeText(readNamedFile(this.file)));
+      const { byToken, byUser } = parseGrants(decodeText(readNamedFile(this.file)));
       const byDigest = new Map([...byToken].map(([token, grant]) => [hash('sha256', token), grant]));
       for (const [digest, variable] of reserved)
         if (byDigest.has(digest)) throw new Error(sharedTokenFault(byDigest.get(digest) as Grant, variable));
       this.#byDigest = byDigest;
       this.#byUser = byUser;
-      this.#placeholders = placeholders;
       this.failure = null;
       this.contentDigest = contentDigestOf(byDigest, byUser);
     } catch (error) {

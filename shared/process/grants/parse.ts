@@ -7,7 +7,7 @@
 import { findNodeAtLocation, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { STREAM_NAME } from '#protocol/stream';
 import { isWriterName, WRITER_LENGTH_MAX } from '#protocol/writer';
-import { isPlaceholder } from '../placeholder';
+import { isPlaceholder, PLACEHOLDER_FAULT } from '../placeholder';
 import { tokenIn } from '../setting-fields';
 import { type Grant, WHOLE_LOG } from './grant';
 
@@ -18,8 +18,6 @@ export interface Grants {
    * the grant for messages without a `user_id`.
    */
   readonly byUser: ReadonlyMap<string | undefined, Grant>;
-  /** The line numbers of the tokens that look like the placeholder of a template. */
-  readonly placeholders: readonly number[];
 }
 
 const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
@@ -39,7 +37,6 @@ export function parseGrants(text: string): Grants {
   const refuse: Refuse = ({ offset }, cause) => {
     throw new Error(`line ${lineAt(offset)}: ${cause}`);
   };
-  const placeholders = new Set<number>();
   const byToken = new Map<string, Grant>();
   const byUser = new Map<string | undefined, Grant>();
   for (const [name, node] of membersOf(treeOf(text, refuse), refuse)) {
@@ -53,14 +50,12 @@ export function parseGrants(text: string): Grants {
       if (owner !== grant) refuseGrant(node, `shares a token with grant "${owner.name}"`);
       byToken.set(token, grant);
     }
-    for (const { value, offset } of findNodeAtLocation(node, ['tokens'])?.children ?? [])
-      if (isPlaceholder(String(value).trim())) placeholders.add(lineAt(offset));
     byUser.set(name, grant);
     if (!isAmqpDefault) continue;
     if (byUser.has(undefined)) refuseGrant(node, `amqpDefault is already set for "${byUser.get(undefined)?.name}"`);
     byUser.set(undefined, grant);
   }
-  return { byToken, byUser, placeholders: [...placeholders] };
+  return { byToken, byUser };
 }
 
 function treeOf(text: string, refuse: Refuse): Node {
@@ -94,7 +89,8 @@ function grantIn(node: Node, name: string, refuse: Refuse): { grant: Grant; toke
     });
   const tokens = strings('tokens').map((item) => {
     const token = tokenIn(String(item.value));
-    return 'value' in token ? token.value : refuse(item, 'a token must be one line of ASCII characters, and not blank');
+    if ('fault' in token) return refuse(item, 'a token must be one line of ASCII characters, and not blank');
+    return isPlaceholder(token.value) ? refuse(item, `a token ${PLACEHOLDER_FAULT}`) : token.value;
   });
   const flag = members.get('amqpDefault');
   if (flag !== undefined && flag.type !== 'boolean') refuse(flag, 'amqpDefault must be true or false');

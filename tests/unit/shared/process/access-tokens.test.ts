@@ -28,6 +28,31 @@ function faultsOf(environment: Environment): readonly string[] {
   }
 }
 
+describe.each([`$\{SECRET}`, `x-$\{SECRET:-}`, '$SECRET', '$(SECRET)', '{{ .SECRET }}', '%SECRET%', ' <SECRET>\n'])(
+  'the unfilled variable %j',
+  (text) => {
+    it.each(['READ_TOKEN', 'APPEND_TOKEN', 'API_TOKEN'])('is refused in %s and in its file, unquoted', (variable) => {
+      const faults = [...faultsOf({ [variable]: text }), ...faultsOf({ [`${variable}_FILE`]: fileWith(text) })];
+      expect(faults).toEqual([
+        expect.stringMatching(`^${variable} looks like an unfilled variable`),
+        expect.stringMatching(`^${variable}_FILE .* looks like an unfilled variable`),
+      ]);
+      expect(faults.join()).not.toContain('SECRET');
+    });
+
+    it('is refused in a grant', () => {
+      const GRANTS_FILE = fileWith(JSON.stringify({ audit: { tokens: ['good', text], read: [''] } }, null, 1));
+      expect(faultsOf({ API_TOKEN: 'api', GRANTS_FILE })).toEqual([
+        expect.stringMatching(/^GRANTS_FILE line 5: grant "audit": a token looks like an unfilled variable/),
+      ]);
+    });
+  },
+);
+
+test.each(['pa$$word', '$2b$10$abcDEF', 'a<b>c', '100%', '{"a":1}'])('%s is a token', (API_TOKEN) => {
+  expect(read({ API_TOKEN })).toEqual([{ right: 'operate', token: API_TOKEN, file: null }]);
+});
+
 describe('tokens', () => {
   it('are one for each right, in a variable or in a file', () => {
     const file = fileWith('  appends\r\n');

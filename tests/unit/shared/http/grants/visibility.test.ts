@@ -91,23 +91,17 @@ test('the doctor fails while equal grants are outdated by a failed reload', asyn
   expect(judgeGrants([{ name: 'a', health }])).toEqual([{ check: 'grants', result: 'fault', says }]);
 });
 
-test.each([`$\{AUDIT_TOKEN}`, '{{ .Values.token }}', '$TOKEN', '<token>'])('the token %s causes a warning', (token) => {
-  const { http, warnings } = settingsOf(
-    JSON.stringify({ audit: { tokens: [token] } }, null, 1),
-    `${token}`.replace('T', 'X').replace('t', 'x'),
-  );
-  expect(http.grants.warnings).toEqual([expect.stringMatching(/^GRANTS_FILE has a token in line 4 .*placeholder/)]);
-  expect(warnings).toEqual([{ variable: 'API_TOKEN', message: expect.stringContaining('placeholder') }]);
-  expect(settingsOf(TEAMS).http.grants.warnings).toEqual([]);
-});
-
-test('a placeholder in a token file causes a warning', async () => {
-  const { node, settings } = await started(TEAMS, { API_TOKEN: '', API_TOKEN_FILE: writeGrants('<token>') });
-  const { logger, lines } = new LogLines();
-  const limits = { defaultWriteConcern: 1, messageBytesMax: 100, bodyBytesMax: 1_000 };
-  const service = await serveMaster(node, { ...limits, tokens: settings.http.tokens }, logger);
-  ends.push(() => service.stop());
-  expect(lines).toContainEqual(expect.objectContaining({ event: 'settings.suspicious', variable: 'API_TOKEN_FILE' }));
+test('a reload keeps the previous token and grants if a file now holds an unfilled variable', async () => {
+  const API_TOKEN_FILE = writeGrants('api-token');
+  const log = await started(TEAMS, { API_TOKEN: '', API_TOKEN_FILE });
+  writeGrants('<api>', API_TOKEN_FILE);
+  log.regrant({ audit: { ...TEAMS.audit, tokens: ['<audit>'] } });
+  const statusOf = async (token) =>
+    (await ask(log.url, { path: '/health', headers: { Authorization: `Bearer ${token}` } })).status;
+  expect(await Promise.all(['<api>', '<audit>', 'api-token', 'audit-token'].map(statusOf))).toEqual([
+    401, 401, 200, 200,
+  ]);
+  expect((await log.ask('audit', 'GET /health')).json().warning).toMatch(/GRANTS_FILE cannot be reloaded.*unfilled/);
 });
 
 test('two teams can use one producer name', async () => {
