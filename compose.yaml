@@ -92,6 +92,7 @@ x-brokers:
 # These reach every node from `.env` or the shell; an empty one counts as unset. `env_file` would also hand the nodes the broker's
 # secrets. `npm run reference` writes this list.
 x-settings: &settings
+  ALLOWED_HOSTS: ${ALLOWED_HOSTS:-}
   AMQP_CONNECTIONS: ${AMQP_CONNECTIONS:-}
   AMQP_HEARTBEAT_S: ${AMQP_HEARTBEAT_S:-}
   API_TOKEN: ${API_TOKEN:-}

@@ -5,6 +5,7 @@
 export type ProblemKind =
   | 'ambiguous'
   | 'another-log'
+  | 'cross-origin-request'
   | 'deposed'
   | 'foreign-log'
   | 'headers-too-large'

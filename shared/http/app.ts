@@ -2,7 +2,7 @@
  * Creates the Koa app on which every service is built. The service supplies a router, and the app adds what
  * all requests have in common:
  *
- * - A guard checks the bearer token or the `Host` header before any handler runs.
+ * - A guard checks the bearer token, or else `Host` and `Origin`, before any handler runs.
  * - Every response has a request id, and has `Connection: close` while the server stops.
  * - Errors are answered with problem details (RFC 9457).
  * - Each request is logged at debug level. At info level that line would cost a fifth of the request rate.
@@ -20,12 +20,12 @@ import type { AccessToken } from '#process/access-tokens';
 import type { ServerCertificateFiles } from '#process/certificate-files';
 import type { GrantsFile } from '#process/grants/file';
 import { logEvent } from '#process/logger';
-import { isLoopback } from '#process/loopback';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { systemErrorCode } from '#process/system-error';
 import { basePathIn, enterBasePath, prefixLinkHeaders } from './base-path';
 import { tokenGuard } from './bearer-token';
 import { restOfBody } from './body/rest';
+import { originGuard } from './cross-origin';
 import { GrantGuard } from './grants/guard';
 import { grantOf } from './grants/permit';
 import { RefusalLog } from './grants/refusal-log';
@@ -130,15 +130,19 @@ interface HttpAdapter extends HttpAppOptions {
 type Guard = (ctx: Context) => Problem | null;
 
 /**
- * Chooses the app's guard. A node with tokens checks the bearer token. A node without tokens checks the
- * `Host` header if it listens on loopback, and otherwise accepts every request. The `Host` check keeps a web
- * page from reaching the node through DNS rebinding.
+ * Chooses the app's guard. A node with tokens checks only the bearer token, which a browser never adds by
+ * itself. Any other node must keep out the web pages of other sites, so it checks `Origin` and `Host`. Mutual
+ * TLS makes the second check needless, because the node's certificate does not fit a rebound name.
  */
 function guardOf(options: HttpAppOptions): Guard {
   const { http } = options;
-  if (http?.tokens?.length) return tokenGuard(http.tokens, options, http.grants);
-  if (http?.host !== undefined && isLoopback(http.host)) return hostGuard({ publicUrl: http.publicUrl ?? null });
-  return () => null;
+  if (http === undefined) return () => null;
+  if (http.tokens?.length) return tokenGuard(http.tokens, options, http.grants);
+  const { host, publicUrl = null, allowedHosts, certificate } = http;
+  const checkOrigin = originGuard(http);
+  if (host === undefined || certificate?.clientCa) return checkOrigin;
+  const checkHost = hostGuard({ host, publicUrl, allowedHosts });
+  return (ctx) => checkHost(ctx) ?? checkOrigin(ctx);
 }
 
 const MESSAGES_PATH = '/messages';

@@ -302,8 +302,15 @@ export const PROBLEM_KINDS = {
     status: 421,
     title: 'The Host header is not allowed',
     meaning:
-      'A node on loopback without a token serves only a "Host" of loopback or of PUBLIC_URL, to prevent DNS rebinding.',
-    remedy: 'Call it by localhost, or set PUBLIC_URL or a token.',
+      'A node without a token or mutual TLS serves a public host name only if its settings list that name, to prevent DNS rebinding.',
+    remedy: 'Call it by localhost or by its IP address, add the name to ALLOWED_HOSTS, or set a token.',
+  },
+  crossOrigin: {
+    name: 'cross-origin-request',
+    status: 403,
+    title: 'The origin is not allowed',
+    meaning: 'A browser has sent this request for a web page of another origin, and the node has no token.',
+    remedy: 'Add the origin of the page to CORS_ORIGINS, or set a token.',
   },
   headersTooLarge: {
     name: 'headers-too-large',

@@ -22,6 +22,7 @@ import {
   consumersField,
   flagField,
   hostField,
+  hostNamesField,
   logIdField,
   nameField,
   nodeUrlsField,
@@ -129,6 +130,8 @@ export interface NodeSettings {
     readonly tokens: readonly AccessToken[];
     /** The named callers. The field is absent if GRANTS_FILE is not set. */
     readonly grants?: GrantsFile;
+    /** The names in ALLOWED_HOSTS and PEER_URLS, which a node without a credential accepts in `Host`. */
+    readonly allowedHosts: readonly string[];
     /** The origins whose web pages may call this node. `*` allows any origin. */
     readonly corsOrigins: readonly string[];
     /** The TLS files of the server, or null if it speaks plain HTTP. */
@@ -207,6 +210,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
     FORWARD_TO_MASTER: flagField(false),
     MAX_BODY_BYTES: wholeNumberField({ unit: 'bytes', min: 1, max: GIBIBYTE, fallback: 16 * 2 ** 20 }),
     ...tokenFields(),
+    ALLOWED_HOSTS: hostNamesField(),
     CORS_ORIGINS: originsField(),
     ...certificateFields(),
     MAX_READERS: wholeNumberField({ min: 1, max: 1_000_000, fallback: CLIENT_LIMITS.readersMax }),
@@ -300,6 +304,10 @@ export function nodeSettings(
       bodyBytesMax: values.MAX_BODY_BYTES,
       tokens: accessTokens(values),
       ...(values.GRANTS_FILE !== null && { grants: values.GRANTS_FILE }),
+      allowedHosts: Object.freeze([
+        ...values.ALLOWED_HOSTS,
+        ...Object.values(values.PEER_URLS).map((url) => new URL(url).host),
+      ]),
       corsOrigins: Object.freeze(values.CORS_ORIGINS),
       certificate: serverCertificateFiles(values),
       forwardsToMaster: values.FORWARD_TO_MASTER,

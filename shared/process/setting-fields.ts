@@ -8,6 +8,7 @@
  * set.
  */
 
+import { domainToASCII } from 'node:url';
 import type { z } from 'zod';
 import { REIGN_LENGTH } from '#protocol/entry';
 import { STREAM_NAME } from '#protocol/stream';
@@ -22,6 +23,7 @@ type Field<Value> = z.ZodType<Value, string | undefined>;
 const NAME_RULE = '1 to 64 letters, digits, "-" or "_"';
 const LOG_ID_PATTERN = new RegExp(`^[0-9a-f]{${REIGN_LENGTH}}$`);
 const HOST_PATTERN = /^[A-Za-z0-9._:%-]+$/;
+const HOST_NAME_PATTERN = /^\.?[\w-]+(?:\.[\w-]+)*\.?$|^\[[0-9a-f:]+\]$/;
 
 /** A whole number from `min` to `max`, inclusive. Without a fallback, the variable must be set. */
 export function wholeNumberField<Fallback extends number | null = number>(range: {
@@ -126,6 +128,19 @@ export function hostField(fallback: string): Field<string> {
     (text) => (HOST_PATTERN.test(text) ? { value: text } : wrong(text, 'must be a host name or an IP address')),
     fallback,
   );
+}
+
+/**
+ * A comma-separated list of host names, which are returned as a browser sends them in `Host`. A name may begin
+ * with a dot. A port is accepted and dropped. The default is an empty list.
+ */
+export function hostNamesField(): Field<readonly string[]> {
+  return settingField<readonly string[]>((text) => {
+    const names = text.split(',').map((name) => domainToASCII(name.trim().replace(/:[0-9]+$/, '')));
+    // `domainToASCII` ignores a path, so a slash must be looked for in the text itself.
+    if (!text.includes('/') && names.every((name) => HOST_NAME_PATTERN.test(name))) return { value: names };
+    return wrong(text, 'must be host names such as log.example, or .example for a whole domain, comma-separated');
+  }, []);
 }
 
 /** An http or https URL, which is returned without trailing slashes. The default is null. */

@@ -1,9 +1,6 @@
 /**
  * Serves `POST /nodes/<id>/stop`, `/start`, `/pause` and `/resume`, which work if a launcher runs the nodes
- * (launcher.ts).
- *
- * The routes require a JSON body, although it is always `{}`, because that makes a browser send a CORS
- * preflight. Otherwise a page of any origin could stop nodes that listen on loopback without a token.
+ * (launcher.ts). Their body is always `{}`.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';

@@ -94,7 +94,11 @@ function jsonOf(schema: z.ZodType, io: 'input' | 'output', schemas: Record<strin
 function operationOf(route: string, operation: Operation, schemas: Record<string, Json>): Json {
   const { summary, description, path, query, headers = {}, body, responses, problems = [] } = operation;
   const isProbe = PROBE_PATHS.has(route.replace('GET ', ''));
-  const common = isProbe ? COMMON_PROBLEMS : [...COMMON_PROBLEMS, ...TOKEN_PROBLEMS];
+  const common = [
+    ...COMMON_PROBLEMS,
+    ...(isProbe ? [] : TOKEN_PROBLEMS),
+    ...(route.startsWith('POST ') ? [PROBLEM_KINDS.crossOrigin] : []),
+  ];
   const parameters = [...parametersOf('path', path), ...parametersOf('query', query), ...headerParameters(headers)];
   return {
     operationId: route

@@ -46,6 +46,9 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   GRANTS_FILE: {
     does: 'JSON file of [named callers](../sharing.md), their tokens and their streams. Needs `API_TOKEN`. Reloaded when it changes.',
   },
+  ALLOWED_HOSTS: {
+    does: 'Further [host names](../http-api.md#nodes-without-a-token) under which a node without a token may be called, comma-separated: `log.example`, or `.example` for a whole domain.',
+  },
   CORS_ORIGINS: {
     does: 'Origins whose pages may call this node from a browser, comma-separated: `https://app.example`; `*` for any.',
   },
