@@ -49,7 +49,7 @@ COPY --from=build /app/dist dist
 COPY --from=build /app/dist/packages/image/docker-healthcheck.js ./
 RUN ln -s /app/dist/packages/cli/main.js /usr/local/bin/rlog
 
-# Inside a container loopback reaches nobody; what is published, and to whom, is for whoever starts it to say.
+# Inside a container, loopback reaches nobody. A node that listens on all addresses needs a token, or ALLOW_ANONYMOUS=true.
 ENV NODE_ENV=production HTTP_HOST=0.0.0.0 DATA_DIR=/data
 # By number, so that an orchestrator can see that it is not root. It is the base image's user `node`.
 USER 1000:1000

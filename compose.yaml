@@ -13,9 +13,12 @@
 #   docker compose --profile monitoring up --build       Prometheus with the log's alerts, 9090, and Grafana with its dashboard, 3000
 #   docker compose --profile '*' down                    stops it all; the log stays in the volumes (`down --volumes` deletes it)
 #
-# Every value has a default that works on a laptop; what is secret must be set anywhere else, in the environment or in a file
-# `.env` (docs/operations/containers.md). Passwords become part of URLs: letters, digits, `-` and `_`.
+# The defaults publish every port on loopback. With another BIND_ADDRESS, the containers start only with a token and with your own
+# passwords, from the environment or a file `.env` (docs/operations/containers.md).
 name: replicated-log
+
+# Compose cannot compare values, so each entry point decides by this address whether its container may start without secrets.
+x-published-on: &published-on ${BIND_ADDRESS:-127.0.0.1}
 
 # With an explicit ndots, Docker answers at once that a service of another profile does not exist. Otherwise it asks the host's
 # DNS server, which can take 10 s. A bare host name in AMQP_URL needs that server, so AMQP_URL turns this into an unknown option.
@@ -29,6 +32,7 @@ x-broker: &broker
     RLOG_MONITOR_PASSWORD: ${RLOG_MONITOR_PASSWORD:-monitor}
     RLOG_ADMIN_PASSWORD: ${RLOG_ADMIN_PASSWORD:-admin}
     RLOG_ERLANG_COOKIE: ${RLOG_ERLANG_COOKIE:-replicated-log}
+    RLOG_PUBLISHED_ON: *published-on
     RLOG_PEERS: rabbitmq rabbitmq-2 rabbitmq-3
     RLOG_MEMORY_MIB: ${BROKER_MEMORY_MIB:-1024}
     RLOG_LOG_LEVEL: ${BROKER_LOG_LEVEL:-}
@@ -93,6 +97,7 @@ x-brokers:
 # secrets. `npm run reference` writes this list.
 x-settings: &settings
   ALLOWED_HOSTS: ${ALLOWED_HOSTS:-}
+  ALLOW_ANONYMOUS: ${ALLOW_ANONYMOUS:-}
   AMQP_CONNECTIONS: ${AMQP_CONNECTIONS:-}
   AMQP_HEARTBEAT_S: ${AMQP_HEARTBEAT_S:-}
   API_TOKEN: ${API_TOKEN:-}
@@ -143,6 +148,7 @@ x-settings: &settings
 
 x-node-environment: &node-environment
   <<: *settings
+  RLOG_PUBLISHED_ON: *published-on
   # PUBLIC_URL is for clients outside. The console of a node, and rlog in its container, reach the others by these.
   PEER_URLS: "master=http://master:8000,secondary-1=http://secondary-1:8001,secondary-2=http://secondary-2:8002,\
     secondary-3=http://secondary-3:8003,secondary-4=http://secondary-4:8004,master-standby=http://master-standby:8010,\
@@ -350,7 +356,8 @@ services:
     cap_drop: [ALL]
     security_opt: [no-new-privileges:true]
     networks: [log]
-    ports: ['${BIND_ADDRESS:-127.0.0.1}:${PROMETHEUS_PORT:-9090}:9090']
+    # Prometheus has no login, and shows everybody what it has read with the token. So it does not follow BIND_ADDRESS.
+    ports: ['${PROMETHEUS_BIND_ADDRESS:-127.0.0.1}:${PROMETHEUS_PORT:-9090}:9090']
     volumes: ['./ops/prometheus:/etc/prometheus:ro', 'prometheus:/prometheus']
     logging: *logging
 
@@ -359,6 +366,20 @@ services:
     profiles: [monitoring]
     environment:
       GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-admin}
+      RLOG_PUBLISHED_ON: *published-on
+    # Grafana applies its password setting only to a new volume. An existing one may still have `admin`, so it is reset.
+    entrypoint:
+      - /bin/sh
+      - -ec
+      - |
+        case "$$RLOG_PUBLISHED_ON" in 127.* | ::1 | '[::1]') exec /run.sh ;; esac
+        if [ "$$GF_SECURITY_ADMIN_PASSWORD" = admin ]; then
+          echo "BIND_ADDRESS is $$RLOG_PUBLISHED_ON, not loopback, so Grafana does not start with its default password. Set GRAFANA_PASSWORD in .env." >&2
+          exit 78
+        fi
+        printf '%s\n' "$$GF_SECURITY_ADMIN_PASSWORD" |
+          grafana cli --homepath "$$GF_PATHS_HOME" --config "$$GF_PATHS_CONFIG" admin reset-admin-password --password-from-stdin
+        exec /run.sh
     restart: unless-stopped
     cap_drop: [ALL]
     security_opt: [no-new-privileges:true]

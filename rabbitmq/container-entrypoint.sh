@@ -3,6 +3,7 @@
 #
 #   RLOG_PASSWORD, RLOG_MONITOR_PASSWORD, RLOG_ADMIN_PASSWORD   of the users in definitions.json; unset: those written there
 #   RLOG_ERLANG_COOKIE                                          the secret that the brokers of a cluster share
+#   RLOG_PUBLISHED_ON                                           the host's address for the UI; only loopback allows default secrets
 #   RLOG_PEERS                                                  hosts of all brokers, this one among them; the first founds the cluster
 #   RLOG_MEMORY_MIB                                             the container's memory limit
 #   RLOG_LOG_LEVEL                                              of the broker's log, unfiltered; unset: unexpected warnings and errors
@@ -11,6 +12,24 @@
 # RabbitMQ stores salted hashes, never passwords; Erlang makes them, because it is there in every RabbitMQ image.
 set -eu
 umask 077
+
+# Prints the names of the secrets that are unset or have a value from this repository.
+default_secrets() {
+  for name in RLOG_PASSWORD RLOG_MONITOR_PASSWORD RLOG_ADMIN_PASSWORD RLOG_ERLANG_COOKIE; do
+    case "${!name:-}" in '' | rlog | monitor | admin | replicated-log) printf ' %s' "$name" ;; esac
+  done
+}
+case "${RLOG_PUBLISHED_ON:-}" in
+  127.* | ::1 | '[::1]') ;;
+  *)
+    if [ "${1:-}" = rabbitmq-server ] && [ -n "$(default_secrets)" ]; then
+      echo "BIND_ADDRESS is ${RLOG_PUBLISHED_ON:-unknown}, not loopback, so RabbitMQ does not start with a default secret." \
+        "Set your own in .env for:$(default_secrets). The nodes also need API_TOKEN. See docs/operations/containers.md." >&2
+      exit 78
+    fi
+    ;;
+esac
+
 # Some engines allow a billion open files. A fixed `ulimits` in compose.yaml fails on those that allow few.
 if [ "$(ulimit -n)" -gt 1048576 ]; then ulimit -n 1048576; fi
 data=/var/lib/rabbitmq

@@ -10,6 +10,11 @@ case "${1:-}" in
   secondary) export HTTP_PORT="${HTTP_PORT:-8001}" ;;
   *) exec "$@" ;;
 esac
+# A container always listens on all its addresses, so only its publisher knows who can reach it. compose.yaml
+# says so in RLOG_PUBLISHED_ON. A node that is published on loopback needs no token, like one of `npm start`.
+case "${RLOG_PUBLISHED_ON:-}" in
+  127.* | ::1 | '[::1]') export ALLOW_ANONYMOUS="${ALLOW_ANONYMOUS:-true}" ;;
+esac
 role=$1
 shift
 # shared/process/heap.ts explains the flag. A value in NODE_OPTIONS overrides it.

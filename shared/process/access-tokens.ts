@@ -49,6 +49,9 @@ export const TOKEN_VARIABLES = {
   operate: 'API_TOKEN',
 } as const satisfies Record<Right, string>;
 
+/** The variables that `accessTokens` reads. */
+export const TOKEN_SETTINGS = Object.values(TOKEN_VARIABLES).flatMap((name) => [name, `${name}_FILE`] as const);
+
 /** The rules that a token may be given in a variable or in a file, but not in both. */
 const VARIABLE_OR_FILE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map((variable) => ({
   variable: `${variable}_FILE`,
@@ -63,7 +66,7 @@ export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = [
   ...VARIABLE_OR_FILE,
   {
     variable: 'GRANTS_FILE',
-    needs: VARIABLE_OR_FILE.flatMap(({ variable, needs }) => [variable, ...needs]),
+    needs: TOKEN_SETTINGS,
     fault: grantsFault,
   },
 ];

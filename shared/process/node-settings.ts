@@ -4,7 +4,7 @@
  */
 
 import { STORE_KINDS, type StoreKind } from '#protocol/store-kind';
-import { type AccessToken, accessTokens, TOKEN_RELATIONS, tokenFields } from './access-tokens';
+import { type AccessToken, accessTokens, TOKEN_RELATIONS, TOKEN_SETTINGS, tokenFields } from './access-tokens';
 import {
   CERTIFICATE_RELATIONS,
   certificateFields,
@@ -16,6 +16,7 @@ import {
 import { settingWarnings } from './config/warnings';
 import type { CredentialFile } from './credential-file';
 import type { GrantsFile } from './grants/file';
+import { isLoopback } from './loopback';
 import {
   brokerUrlsField,
   brokerUrlsFileField,
@@ -210,6 +211,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
     FORWARD_TO_MASTER: flagField(false),
     MAX_BODY_BYTES: wholeNumberField({ unit: 'bytes', min: 1, max: GIBIBYTE, fallback: 16 * 2 ** 20 }),
     ...tokenFields(),
+    ALLOW_ANONYMOUS: flagField(false),
     ALLOWED_HOSTS: hostNamesField(),
     CORS_ORIGINS: originsField(),
     ...certificateFields(),
@@ -253,6 +255,16 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
 export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFields>>[] = [
   ...TOKEN_RELATIONS,
   ...CERTIFICATE_RELATIONS,
+  {
+    variable: 'HTTP_HOST',
+    needs: [...TOKEN_SETTINGS, 'HTTP_TLS_CLIENT_CA_FILE', 'ALLOW_ANONYMOUS'],
+    fault: (values) => {
+      const hasCredential = accessTokens(values).length > 0 || values.HTTP_TLS_CLIENT_CA_FILE !== null;
+      return hasCredential || values.ALLOW_ANONYMOUS || isLoopback(values.HTTP_HOST)
+        ? null
+        : `is ${values.HTTP_HOST}, which is not loopback, so the node needs a credential: set API_TOKEN, APPEND_TOKEN or READ_TOKEN (or their _FILE forms), or HTTP_TLS_CLIENT_CA_FILE. To let everybody read, append and purge, set ALLOW_ANONYMOUS=true`;
+    },
+  },
   {
     variable: 'ELECTION_TIMEOUT_MS',
     needs: ['HEARTBEAT_INTERVAL_MS'],

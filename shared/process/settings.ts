@@ -108,7 +108,8 @@ export function readTogether<Read extends readonly unknown[]>(
 }
 
 /**
- * Variables of shells, Windows, npm, proxies and orchestrators. They resemble settings, but are not misspelt.
+ * Variables of shells, Windows, npm, proxies, orchestrators and `rlog`. They resemble settings, but are not
+ * misspelt.
  */
 const UNRELATED_VARIABLES = new Set([
   'LOGNAME',
@@ -119,6 +120,7 @@ const UNRELATED_VARIABLES = new Set([
   'POD_NAME',
   'HTTP_PROXY',
   'PUBLIC',
+  'RLOG_TOKEN',
 ]);
 
 /** Returns a hint for each unknown variable whose name is close to the name of a setting. */

@@ -95,6 +95,17 @@ describe('docker compose up', () => {
     }),
   );
 
+  it('serves no page of another site, although the nodes have no token', async () => {
+    for (const node of [master, first, second]) {
+      const statusFor = async (Host) => (await node.ask({ path: '/messages', headers: { Host } })).status;
+      expect(await Promise.all(['page.example', 'localhost', 'host.docker.internal'].map(statusFor))).toEqual([
+        421, 200, 200,
+      ]);
+      const transfer = { method: 'POST', path: '/members/transfer', headers: { Origin: 'http://page.example' } };
+      expect((await node.ask(transfer)).status).toBe(403);
+    }
+  });
+
   it('logs no warning except of a stall, and little of the broker', async () => {
     // The tests beside this one can stall the broker for seconds, which the master rightly reports.
     const stall = /"member\.suspected".*"from":"Healthy"|"management\.down".*due to timeout/;

@@ -22,7 +22,9 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   NODE_ID: { does: 'Unique name of this node: letters, digits, `-`, `_`.' },
   LOG_LEVEL: { does: '`fatal`, `error`, `warn`, `info`, `debug`, `trace` or `silent`.' },
   LOG_REPLICATION: { does: 'Log [each step of replication](logs.md#replication). `npm start` and Compose set it.' },
-  HTTP_HOST: { does: 'Address to listen on. Set a token before using `0.0.0.0`.' },
+  HTTP_HOST: {
+    does: 'Address to listen on. Beyond loopback, the node needs a [credential](../operations/deploy.md#security).',
+  },
   HTTP_PORT: { does: 'Port to listen on. 0 picks a free port and logs it.' },
   PUBLIC_URL: {
     does: 'Address advertised to peers and used in redirects. Set it if `HTTP_HOST` is `0.0.0.0` and the nodes are on several machines.',
@@ -45,6 +47,9 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   API_TOKEN_FILE: { does: 'File containing the token. Reloaded when it changes.' },
   GRANTS_FILE: {
     does: 'JSON file of [named callers](../sharing.md), their tokens and their streams. Needs `API_TOKEN`. Reloaded when it changes.',
+  },
+  ALLOW_ANONYMOUS: {
+    does: 'Lets a node without a token or mutual TLS listen beyond loopback. Everybody who reaches it can then read, append and purge.',
   },
   ALLOWED_HOSTS: {
     does: 'Further [host names](../http-api.md#nodes-without-a-token) under which a node without a token may be called, comma-separated: `log.example`, or `.example` for a whole domain.',

@@ -25,6 +25,8 @@ const PORTS = {
   rabbitmq: 'MANAGEMENT_PORT',
   'rabbitmq-2': 'MANAGEMENT_2_PORT',
   'rabbitmq-3': 'MANAGEMENT_3_PORT',
+  prometheus: 'PROMETHEUS_PORT',
+  grafana: 'GRAFANA_PORT',
 } as const;
 
 type Service = keyof typeof PORTS;
@@ -75,7 +77,7 @@ export class ComposeProject {
 
   /** Containers, volumes and network are gone afterwards. */
   async end(): Promise<void> {
-    const all = ['more', 'standby', 'equal', 'cluster'].flatMap((profile) => ['--profile', profile]);
+    const all = ['more', 'standby', 'equal', 'cluster', 'monitoring'].flatMap((profile) => ['--profile', profile]);
     const down = ['down', '--volumes', '--remove-orphans', '--timeout', '3'];
     await docker(['compose', '--progress', 'quiet', '--project-name', this.name, ...all, ...down], this.env);
   }

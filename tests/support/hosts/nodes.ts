@@ -82,6 +82,7 @@ export class Nodes {
       AMQP_HEARTBEAT_S: '2',
       AMQP_URL: HOSTS.map(amqpUrlOf).join(','),
       HTTP_HOST: '0.0.0.0',
+      ALLOW_ANONYMOUS: 'true',
       HTTP_PORT: String(PORT),
       PUBLIC_URL: urlOf(host),
       ...this.settings,

@@ -14,6 +14,30 @@ function faultsOf(environment: Environment): readonly string[] {
   }
 }
 
+describe.each(['0.0.0.0', '::', '192.0.2.7', 'log.example', '127.0.0.1.example'])('a node on %s', (HTTP_HOST) => {
+  it.each([{}, { API_TOKEN: '' }, { ALLOW_ANONYMOUS: 'false' }, { CORS_ORIGINS: '*' }])(
+    'is refused with %j',
+    (more) => {
+      const fault = expect.stringMatching(/^HTTP_HOST .*API_TOKEN, APPEND_TOKEN or READ_TOKEN.*ALLOW_ANONYMOUS=true/);
+      expect(faultsOf({ HTTP_HOST, ...more })).toEqual([fault]);
+    },
+  );
+
+  it.each(['API_TOKEN', 'APPEND_TOKEN', 'READ_TOKEN', 'ALLOW_ANONYMOUS'])('starts with %s', (variable) => {
+    expect(faultsOf({ HTTP_HOST, [variable]: 'true' })).toEqual([]);
+  });
+
+  it('is told about a misspelt token', () => {
+    expect(faultsOf({ HTTP_HOST, API_TOKN: 'secret' })[1]).toBe('API_TOKN is not a setting; did you mean API_TOKEN?');
+  });
+
+  it('keeps its token, and refuses an unfilled one, in spite of ALLOW_ANONYMOUS', () => {
+    const open = { HTTP_HOST, ALLOW_ANONYMOUS: 'true' };
+    expect(readMasterSettings({ ...open, API_TOKEN: 'secret' }).http.tokens).toHaveLength(1);
+    expect(faultsOf({ ...open, API_TOKEN: '$API_TOKEN' })).toEqual([expect.stringMatching(/^API_TOKEN .*unfilled/)]);
+  });
+});
+
 describe('the settings of a master', () => {
   it('need nothing to be set', () => {
     expect(readMasterSettings({})).toEqual({
@@ -178,6 +202,7 @@ describe('the settings of a master', () => {
     const others = {
       NODE: '/usr/bin/node',
       NODE_VERSION: '20',
+      RLOG_TOKEN: 'secret',
       HOSTNAME: 'h',
       http_proxy: 'x',
       PATH: '/bin',

@@ -35,6 +35,12 @@ testWithCertificates('good files are taken', () => {
   });
 });
 
+testWithCertificates('mutual TLS is a credential beyond loopback, and TLS alone is none', () => {
+  const tls = { HTTP_HOST: '0.0.0.0', HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key };
+  expect(faultsOf({ ...tls, HTTP_TLS_CLIENT_CA_FILE: authority.cert })).toEqual([]);
+  expect(faultsOf(tls)).toEqual([expect.stringMatching(/^HTTP_HOST .*needs a credential/)]);
+});
+
 testWithCertificates.each<[string, Environment, RegExp]>([
   ['a certificate without a key', { HTTP_TLS_CERT_FILE: cert }, /^HTTP_TLS_CERT_FILE .*HTTP_TLS_KEY_FILE/],
   ['a key without a certificate', { HTTP_TLS_KEY_FILE: key }, /^HTTP_TLS_CERT_FILE .*HTTP_TLS_KEY_FILE/],
