@@ -75,8 +75,8 @@ export interface ClientOptions {
    */
   readonly urls: readonly string[];
   /**
-   * A bearer token, or a function that returns the current token. The function may be async, and is called
-   * before every request.
+   * A bearer token, or a function that returns the current token. The function may be async. It runs for
+   * each call and each retry in that call's async context, so it can return the token of the current user.
    */
   readonly token?: string | TokenSource | undefined;
   /**

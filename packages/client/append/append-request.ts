@@ -57,6 +57,8 @@ export interface Producer {
 export class AppendRequest {
   /** The length of the appends' text, in UTF-16 code units. */
   readonly length: number;
+  /** The bearer token of the appends, or null if the client has no token function. */
+  readonly token: string | null;
   /** The number of appends that have been answered. These are the first of `appends`. */
   answered = 0;
   /**
@@ -90,6 +92,7 @@ export class AppendRequest {
     private readonly isImport: boolean = false,
   ) {
     this.length = appends.reduce((sum, { length }) => sum + length + 1, 0);
+    this.token = appends[0].token?.value ?? null;
   }
 
   get first(): PendingAppend {
@@ -279,6 +282,7 @@ export class AppendRequest {
       headers: {
         'Content-Type': 'application/x-ndjson',
         ...order,
+        ...(this.token !== null && { Authorization: `Bearer ${this.token}` }),
         ...(this.isImport && { 'Rlog-Import': 'true' }),
       },
       isForMaster: true,

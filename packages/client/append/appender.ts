@@ -37,9 +37,10 @@ import { isMasterPrompt, SLOW_LINK_FACTOR } from '../transport/evidence';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
 import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
-import { mayDifferOnRetry } from '../transport/retries';
+import { isDenial, mayDifferOnRetry } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
+import { CallToken } from './call-token';
 import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
 import { Gathering } from './gathering';
 import { deriveToken, Holds, holdsHeader, type ParsedToken, parseToken } from './holds';
@@ -81,8 +82,14 @@ const SLOW_LINK_LENGTH_PER_MS = 20;
 const LOST_AFTER_MS = 1_000;
 
 export class Appender {
-  /** The producer's name in `Rlog-Order`. It is also the prefix that makes the generated ids unique. */
+  /** The prefix that makes the generated ids unique. */
   private readonly name = `c_${randomName()}`;
+  /**
+   * The producer's name in `Rlog-Order`. With a token function, a request may follow a request of another
+   * grant, which a master can check only for a name that begins with `shared_`. Any grant could disturb such a
+   * producer, so its name must not appear in the ids.
+   */
+  private readonly producer: string;
   private readonly gathering = new Gathering();
   /** The calls that wait to be sent, in call order. */
   private queue: PendingAppend[] = [];
@@ -138,7 +145,9 @@ export class Appender {
     private readonly isFailStop: boolean = false,
     /** Whether the entries come from an export (`WriterOptions.importing`). */
     private readonly isImport: boolean = false,
-  ) {}
+  ) {
+    this.producer = nodes.hasTokenFunction ? `shared_${randomName()}` : this.name;
+  }
 
   append(message: string, options: AppendOptions): Promise<Receipt> {
     const id = options.id ?? this.newId();
@@ -226,10 +235,12 @@ export class Appender {
     this.own.track(ids, append.receipt);
     this.queue.push(append);
     if (!append.waitsLike(this.latestW)) this.latestW = { w: content.options.w, since: append.order };
-    call.watch((error) => {
-      this.fail(append, error);
+    const resume = (error: RlogError | null): void => {
+      if (error !== null) this.fail(append, error);
       this.wake();
-    });
+    };
+    call.watch(resume);
+    if (this.nodes.hasTokenFunction) append.token = new CallToken(this.nodes, append, resume);
     // A pending timer runs `advance` anyway. But if requests may overlap early, this call may fill the next
     // request, which can then leave before the timer fires.
     if (this.timer === undefined || this.isEager) this.wake();
@@ -262,6 +273,8 @@ export class Appender {
     this.timer = undefined;
     this.prune();
     for (let [next] = this.queue; next !== undefined; [next] = this.queue) {
+      // The token's arrival wakes the appender.
+      if (next.token?.value === null) return;
       const waitMs = this.dueAt(next) - this.nodes.clock.now();
       if (waitMs > 0) {
         this.timer = this.nodes.clock.setTimer(() => this.advance(), Math.min(waitMs, APPEND_HOLD_MS));
@@ -477,7 +490,7 @@ export class Appender {
    * `after`.
    */
   private orderOf(appends: readonly PendingAppend[], number: number, after: number | undefined): OrderHeaders {
-    const parts = [`producer=${this.name}`, `request=${number}`];
+    const parts = [`producer=${this.producer}`, `request=${number}`];
     if (after !== undefined) parts.push(`after=${after}`);
     else if (this.isFailStop) parts.push('failStop=true');
     const holds = new Holds();
@@ -525,6 +538,7 @@ export class Appender {
     const pauseMs = append.call.pauseAfter(error);
     const now = this.nodes.clock.now();
     if (pauseMs === null) return this.fail(append, error);
+    append.token?.renew();
     // A node's timeout that came before this call's deadline is no reason to delay the other calls.
     if (error instanceof TimeoutError) return;
     if (this.pausedUntil > now || this.pausedBy === number) return;
@@ -556,7 +570,11 @@ export class Appender {
     // calls would wait out a budget of its own, one after the other.
     const cause = request.first.call.causeOf(error);
     const unsent = new UnreachableError(`not sent, as the appends before it fail: ${cause.message}`, false, { cause });
-    for (const append of this.queue) if (append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
+    // A refused token says nothing about the calls that have another token.
+    const isAffected = ({ token }: PendingAppend): boolean =>
+      !isDenial(error) || token === null || token.value === request.token;
+    for (const append of this.queue)
+      if (isAffected(append) && append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
   }
 
   /**

@@ -9,6 +9,7 @@ import type { BulkReceipt, Receipt, WriteConcern } from '../answers';
 import { RlogError } from '../errors';
 import type { Attempt } from '../transport/attempt';
 import type { Call, CallOptions } from '../transport/call';
+import type { CallToken } from './call-token';
 import type { ParsedToken } from './holds';
 
 /** The optional fields of a new entry. All but `id` need a log of format 3. */
@@ -105,6 +106,8 @@ export class PendingAppend {
    * shares a request only with calls that have the same token.
    */
   isSuspect = false;
+  /** The call's own bearer token, or null if the client has no token function. */
+  token: CallToken | null = null;
   /** The part of the body that the next request carries. */
   private offered: string;
   /** The number of lines that the call has in the next request. A bulk append counts as one line. */
@@ -247,14 +250,14 @@ export class PendingAppend {
 
   /**
    * Returns whether the two calls may share a request. A line that waits delays the answers behind it, so the
-   * calls need the same `w` and the same timeout.
+   * calls need the same `w` and the same timeout. A request has one bearer token, so they need that too.
    *
    * For a bulk append, a similar deadline is enough. Otherwise calls of `update()` could not share a request.
    * Each of them first reads its stream, and then appends with whatever is left of its timeout.
    */
   canShareWith(other: PendingAppend): boolean {
     const { isBulk, options, holds } = this.content;
-    if (!this.waitsLike(other.content.options)) return false;
+    if (!this.waitsLike(other.content.options) || this.token?.value !== other.token?.value) return false;
     if ((this.isSuspect || other.isSuspect) && holds?.text !== other.content.holds?.text) return false;
     if (options.timeoutMs === other.content.options.timeoutMs) return true;
     return isBulk && Math.abs(this.deadline - other.deadline) <= DEADLINES_APART_MS_MAX;

@@ -165,13 +165,17 @@ export class Nodes {
     for (const url of route) this.cluster.recordFailure(url, isShed);
   }
 
+  get hasTokenFunction(): boolean {
+    return this.token?.mayRotate === true;
+  }
+
   /**
    * Calls the token function, or returns null if the client has none. The promise rejects with an
    * `RlogError`.
    */
   currentToken(): Promise<string> | null {
     const { token } = this.options;
-    return typeof token === 'function' ? tokenFrom(token, new AbortController().signal) : null;
+    return typeof token === 'function' ? tokenFrom(token) : null;
   }
 
   /**
@@ -319,7 +323,7 @@ export class Nodes {
    */
   async hedged<Result>(given: RequestSpec, attempt: Attempt, givenSender: Sender<Result>): Promise<Result> {
     const { cluster, usualMs } = this;
-    const spec = this.token?.mayRotate ? await this.authorized(given, attempt) : given;
+    const spec = this.hasTokenFunction ? await this.authorized(given, attempt) : given;
     const sender = spec === given ? givenSender : reauthorizing(givenSender, (copy) => this.authorized(given, copy));
     const kind = mayWait(spec) ? 'waiting' : 'prompt';
     const wasAborted = attempt.signal.aborted;

@@ -91,7 +91,7 @@ export function mayDifferOnRetry(error: RlogError): boolean {
   return isRetriable(error) || isDenial(error);
 }
 
-function isDenial(error: RlogError): boolean {
+export function isDenial(error: RlogError): boolean {
   return error instanceof RefusedError && error.status === 401;
 }
 

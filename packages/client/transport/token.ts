@@ -7,13 +7,24 @@ import type { RequestSpec } from './request-spec';
 
 /**
  * A function that returns the current bearer token, so that the token can be rotated while the client runs.
- * The client calls it before every request that needs a token. If it throws or rejects, the client retries as
- * it does after a lost connection. The token must be one line of ASCII text.
+ * The client calls it for each call and each retry, in that call's async context. If it throws or rejects,
+ * the client retries as it does after a lost connection. The token must be one line of ASCII text.
  */
 export type TokenSource = () => string | Promise<string>;
 
 interface AsyncHooks {
   readonly AsyncResource: new (type: string) => { runInAsyncScope<Result>(run: () => Result): Result };
+}
+
+/**
+ * Returns a function that runs code in the present async context, such as that of an `AsyncLocalStorage`.
+ * Returns null in a runtime without `async_hooks`.
+ */
+export function currentContext(): (<Result>(run: () => Result) => Result) | null {
+  const hooks = builtin('async_hooks') as AsyncHooks | undefined;
+  if (hooks === undefined) return null;
+  const resource = new hooks.AsyncResource('RlogToken');
+  return (run) => resource.runInAsyncScope(run);
 }
 
 /**
@@ -25,11 +36,10 @@ export function reauthorizing<Result>(
   sender: Sender<Result>,
   authorize: (copy: Attempt) => Promise<RequestSpec>,
 ): Sender<Result> {
-  const hooks = builtin('async_hooks') as AsyncHooks | undefined;
-  if (hooks === undefined) return sender;
-  const context = new hooks.AsyncResource('RlogHedge');
+  const inContext = currentContext();
+  if (inContext === null) return sender;
   const copy: Sender<Result>['copy'] = async (spec, attempt) => {
-    const current = await context.runInAsyncScope(() => authorize(attempt)).catch(() => null);
+    const current = await inContext(() => authorize(attempt)).catch(() => null);
     return current === null || attempt.signal.aborted
       ? null
       : sender.copy({ ...spec, headers: { ...current.headers } }, attempt);
@@ -41,13 +51,13 @@ export function reauthorizing<Result>(
  * Calls the token function, and validates its result. Resolves with '' as soon as the signal aborts, and the
  * request then fails like any aborted request.
  */
-export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {
-  if (signal.aborted) return '';
+export async function tokenFrom(source: TokenSource, signal?: AbortSignal): Promise<string> {
+  if (signal?.aborted) return '';
   let stop = (): void => undefined;
   const aborted = new Promise<string>((resolve) => {
     stop = () => resolve('');
   });
-  signal.addEventListener('abort', stop);
+  signal?.addEventListener('abort', stop);
   let token: unknown;
   try {
     token = await Promise.race([source(), aborted]);
@@ -56,7 +66,7 @@ export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promi
     // The error is retriable, because the token's source may be back in a moment.
     throw new UnreachableError(`the token function failed: ${reason}`, false, { cause });
   } finally {
-    signal.removeEventListener('abort', stop);
+    signal?.removeEventListener('abort', stop);
   }
   if (typeof token === 'string' && /^[\t\x20-\x7e]*$/.test(token.trim())) return token.trim();
   throw new RlogError('the token function failed: it must return one line of ASCII text', false);

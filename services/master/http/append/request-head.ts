@@ -9,7 +9,7 @@ import { type RequestFault, reportProblem } from '#http/problem';
 import { parseQuery } from '#http/query';
 import { ID_HEADER, type RequestParams, readIdHeader } from '#master/appends/request';
 import { Writer } from '#master/appends/writer';
-import type { AppendParams } from '#master/core/append';
+import type { AppendParams, RequestOrder } from '#master/core/append';
 import { APPEND_QUERY } from '#node/append/request-schemas';
 import { parseBulkQuery } from '#node/append/wait-query';
 import { readHoldsHeader } from './holds-header';
@@ -69,12 +69,19 @@ export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: A
     headerFaults: [...misplaced, ...orderFaults, ...holdsFaults],
     defaultWriteConcern,
     requestId: requestIdOf(ctx),
-    // Teams choose their producer names independently, so each grant gets a namespace of its own.
-    order: order && grant?.name ? { ...order, producer: `${grant.name}/${order.producer}` } : order,
+    order: order && grant?.name ? inNamespace(order, grant.name) : order,
     holds,
     isImport: /^true$/i.test(String(req.headers['rlog-import'])),
     writer: grant && new Writer(grant, master.reader, (problem) => reportProblem(ctx, problem)),
   };
+}
+
+/**
+ * Gives each grant its own producer names, because teams choose them independently. A producer that sends the
+ * requests of several grants in one order opts out with the prefix `shared_`.
+ */
+function inNamespace(order: RequestOrder, grant: string): RequestOrder {
+  return order.producer.startsWith('shared_') ? order : { ...order, producer: `${grant}/${order.producer}` };
 }
 
 type ReadQuery = Pick<RequestHead, 'framing' | 'query' | 'faults'>;
