@@ -50,7 +50,7 @@ export function hostGuard(address: Address): (ctx: Context) => Problem | null {
       lastAccepted = host;
       return null;
     }
-    const detail = `this node has no token, so it does not serve the name ${name}; add that name to ALLOWED_HOSTS, or set a token`;
+    const detail = `this node does not serve ${name}; to reach it by that name set PUBLIC_URL or a token, or add the name to ALLOWED_HOSTS`;
     return { kind: PROBLEM_KINDS.misdirected, detail };
   };
 }

@@ -285,14 +285,18 @@ describe('a client that reaches the nodes by a host name', () => {
   it.each([
     ['PUBLIC_URL', { PUBLIC_URL: 'http://log.test' }],
     ['a token', { API_TOKEN: 'api-token' }],
+    ['ALLOWED_HOSTS', { ALLOWED_HOSTS: 'log.test' }],
   ])('is served by a node on loopback once that has %s', async (_, remedy) => {
     async function appendWith(env) {
-      const edge = { host: '127.0.0.1', publicUrl: env.PUBLIC_URL };
+      const edge = { host: '127.0.0.1', publicUrl: env.PUBLIC_URL, allowedHosts: env.ALLOWED_HOSTS?.split(',') };
       const master = await startLoneMaster({ SECONDARIES: '', ...env }, edge);
       stops.push(master.stop);
       return append(master.url, env.API_TOKEN);
     }
-    await advised(appendWith({}), 'to reach it by that name set PUBLIC_URL or a token');
+    await advised(
+      appendWith({}),
+      'to reach it by that name set PUBLIC_URL or a token, or add the name to ALLOWED_HOSTS',
+    );
     expect(await appendWith(remedy)).toMatchObject({ seq: 1 });
   });
 
