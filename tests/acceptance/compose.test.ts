@@ -462,7 +462,7 @@ describe("grants in the manual's override file", () => {
       const folder = mkdtempSync(join(tmpdir(), 'rlog-secrets-'));
       chmodSync(folder, 0o755);
       const grant = (token) => {
-        writeFileSync(join(folder, 'new'), JSON.stringify({ audit: { tokens: [token] } }), { mode: 0o644 });
+        writeFileSync(join(folder, 'new'), JSON.stringify({ audit: { tokens: [token], read: [''] } }), { mode: 0o644 });
         renameSync(join(folder, 'new'), join(folder, 'grants.json'));
       };
       const statusesOf = (token) => {

@@ -36,7 +36,7 @@ const leader = () =>
 /** Resolves when every node has reloaded the file, which it shows by accepting a new token. */
 async function regrant(grants) {
   const token = crypto.randomUUID();
-  writeGrants({ ...grants, marker: { tokens: [token] } }, GRANTS_FILE);
+  writeGrants({ ...grants, marker: { tokens: [token], read: [] } }, GRANTS_FILE);
   for (const node of cluster.nodes)
     await eventually('it is reloaded', async () => expect((await get(node, '/health', token)).status).toBe(200));
 }

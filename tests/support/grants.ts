@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 export const TEAMS = {
-  orders: { tokens: ['orders-token'], append: ['orders.'], read: [] },
+  orders: { tokens: ['orders-token'], append: ['orders.'] },
   shipping: { tokens: ['shipping-token'], append: ['shipping.'], read: ['orders.order-'] },
-  audit: { tokens: ['audit-token'] },
+  audit: { tokens: ['audit-token'], read: [''] },
 };
 
 const folder = mkdtempSync(join(tmpdir(), 'rlog-grants-'));

@@ -14,7 +14,7 @@ export interface Grant {
 }
 
 /** The empty prefix covers every stream, and also the entries that have no stream. */
-export const WHOLE_LOG: readonly string[] = [''];
+const WHOLE_LOG: readonly string[] = [''];
 
 /**
  * The grant of a request with READ_TOKEN or APPEND_TOKEN while GRANTS_FILE is set. It covers all streams, so

@@ -9,7 +9,7 @@ import { STREAM_NAME } from '#protocol/stream';
 import { isWriterName, WRITER_LENGTH_MAX } from '#protocol/writer';
 import { isPlaceholder, PLACEHOLDER_FAULT } from '../placeholder';
 import { tokenIn } from '../setting-fields';
-import { type Grant, WHOLE_LOG } from './grant';
+import type { Grant } from './grant';
 
 export interface Grants {
   readonly byToken: ReadonlyMap<string, Grant>;
@@ -26,6 +26,7 @@ const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
  * the keys of the file, and generated tokens are longer than this.
  */
 const QUOTED_LENGTH_MAX = 15;
+const RIGHTS_ADVICE = 'Write "read": [""] to read everything, or list the prefixes, as in "read": ["orders."]';
 const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
 
 /** Throws the error for a position in the text. */
@@ -37,6 +38,7 @@ export function parseGrants(text: string): Grants {
   const refuse: Refuse = ({ offset }, cause) => {
     throw new Error(`line ${lineAt(offset)}: ${cause}`);
   };
+  const withoutRights: string[] = [];
   const byToken = new Map<string, Grant>();
   const byUser = new Map<string | undefined, Grant>();
   for (const [name, node] of membersOf(treeOf(text, refuse), refuse)) {
@@ -44,7 +46,8 @@ export function parseGrants(text: string): Grants {
     // If the grant has no `tokens` member, its key may be a token instead of a name.
     const shown = findNodeAtLocation(node, ['tokens']) === undefined ? quoted(name) : `"${name}"`;
     const refuseGrant: Refuse = (at, cause) => refuse(at, `grant ${shown}: ${cause}`);
-    const { grant, tokens, isAmqpDefault } = grantIn(node, name, refuseGrant);
+    const { grant, tokens, hasRights, isAmqpDefault } = grantIn(node, name, refuseGrant);
+    if (!hasRights) withoutRights.push(`line ${lineAt(node.offset)}: grant ${shown}: has neither append nor read`);
     for (const token of tokens) {
       const owner = byToken.get(token) ?? grant;
       if (owner !== grant) refuseGrant(node, `shares a token with grant "${owner.name}"`);
@@ -55,6 +58,7 @@ export function parseGrants(text: string): Grants {
     if (byUser.has(undefined)) refuseGrant(node, `amqpDefault is already set for "${byUser.get(undefined)?.name}"`);
     byUser.set(undefined, grant);
   }
+  if (withoutRights.length > 0) throw new Error(`${withoutRights.join('; ')}. ${RIGHTS_ADVICE}`);
   return { byToken, byUser };
 }
 
@@ -68,7 +72,15 @@ function treeOf(text: string, refuse: Refuse): Node {
   return root ?? refuse({ offset: 0 }, 'the file is empty: write {} for no grants');
 }
 
-function grantIn(node: Node, name: string, refuse: Refuse): { grant: Grant; tokens: string[]; isAmqpDefault: boolean } {
+interface ParsedGrant {
+  readonly grant: Grant;
+  readonly tokens: readonly string[];
+  /** Whether the grant has the member `append` or `read`, which may be empty. */
+  readonly hasRights: boolean;
+  readonly isAmqpDefault: boolean;
+}
+
+function grantIn(node: Node, name: string, refuse: Refuse): ParsedGrant {
   const members = membersOf(node, refuse);
   for (const [member, at] of members) {
     // The key might be a misplaced token, so it is quoted only if it is a short word.
@@ -95,8 +107,9 @@ function grantIn(node: Node, name: string, refuse: Refuse): { grant: Grant; toke
   const flag = members.get('amqpDefault');
   if (flag !== undefined && flag.type !== 'boolean') refuse(flag, 'amqpDefault must be true or false');
   const append = prefixes('append');
-  const read = members.has('read') ? [...new Set([...prefixes('read'), ...append])] : WHOLE_LOG;
-  return { grant: { name, append, read }, tokens, isAmqpDefault: flag?.value === true };
+  const read = [...new Set([...prefixes('read'), ...append])];
+  const hasRights = members.has('append') || members.has('read');
+  return { grant: { name, append, read }, tokens, hasRights, isAmqpDefault: flag?.value === true };
 }
 
 function membersOf(node: Node, refuse: Refuse): Map<string, Node> {

@@ -18,9 +18,10 @@ test.each([
   expect(grantsOf(content).ofUser('shipping')).toEqual(grant);
 });
 
-test('a grant appends nothing and reads everything by default', () => {
-  const grants = grantsOf({ a: {}, b: { read: [], amqpDefault: true } });
-  expect(grants.ofUser('a')).toEqual({ name: 'a', append: [], read: [''] });
+test('a grant has only the rights that it lists', () => {
+  const grants = grantsOf({ a: { append: ['shop.'] }, b: { read: [], amqpDefault: true }, c: { read: [''] } });
+  expect(grants.ofUser('a')).toEqual({ name: 'a', append: ['shop.'], read: ['shop.'] });
+  expect(grants.ofUser('c')).toEqual({ name: 'c', append: [], read: [''] });
   expect(grants.ofUser(undefined)).toEqual({ name: 'b', append: [], read: [] });
   expect(grants.ofUser('constructor')).toBeUndefined();
 });
@@ -43,7 +44,9 @@ test.each([
   [{ a: { read: null } }, 'grant "a": read must be an array of strings'],
   [{ a: { append: ['s3cret*'] } }, 'grant "a": append takes stream name prefixes without wildcards'],
   [{ a: { tokens: ['s3cret'] }, b: { tokens: [' s3cret'] } }, 'grant "b": shares a token with grant "a"'],
-  [{ a: { tokens: ['api'] } }, 'grant "a": shares a token with API_TOKEN'],
+  [{ a: { tokens: ['s3cret'] } }, 'line 1: grant "a": has neither append nor read. Write "read": [""] to read'],
+  [{ a: {}, 's3cret-0123456789': {} }, 'grant "a": has neither append nor read; line 1: grant "…": has neither'],
+  [{ a: { tokens: ['api'], read: [] } }, 'grant "a": shares a token with API_TOKEN'],
   [{ a: { amqpDefault: 'true' } }, 'amqpDefault must be true or false'],
   [{ a: { amqpDefault: true }, b: { amqpDefault: true } }, 'grant "b": amqpDefault is already set for "a"'],
 ])('the file %j prevents startup with "%s", and no token is quoted', (content, cause) => {

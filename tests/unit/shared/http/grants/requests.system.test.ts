@@ -57,7 +57,13 @@ test('a restricted grant gets 403 for whatever lies outside its prefixes', async
   expect(actual).toEqual(expected);
 });
 
-test('a grant without lists reads everything, and neither appends nor operates', async () => {
+test('a grant that only appends reads its own streams, and no other stream or backup', async () => {
+  const paths = ['/messages?prefix=orders.', '/messages?stream=shipping.1', '/messages', '/backup', '/state'];
+  const statuses = await Promise.all(paths.map(async (path) => (await log.ask('orders', `GET ${path}`)).status));
+  expect(statuses).toEqual([200, 403, 403, 403, 403]);
+});
+
+test('a grant with the empty prefix reads everything, and neither appends nor operates', async () => {
   for (const path of ['/messages', '/consumers', '/members'])
     expect((await log.ask('audit', `GET ${path}`)).status).toBe(200);
   expect(await append('audit', own)).toMatchObject({ status: 403 });

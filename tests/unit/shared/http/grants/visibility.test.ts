@@ -25,7 +25,7 @@ async function started(...given) {
 const settingsOf = (content, API_TOKEN = 'api', more = {}) =>
   readMasterSettings({ GRANTS_FILE: writeGrants(content), API_TOKEN, ...more });
 const fingerprintOf = (...given) => grantsFingerprint(settingsOf(...given).http);
-const BASE = { a: { tokens: ['1', '2'], append: ['x', 'y'], read: [] }, b: { tokens: ['3'] } };
+const BASE = { a: { tokens: ['1', '2'], append: ['x', 'y'], read: [] }, b: { tokens: ['3'], read: [''] } };
 
 test('the fingerprint ignores order, spacing, comments and covered prefixes', () => {
   const text =
@@ -45,7 +45,7 @@ test('the fingerprint changes with a token, its owner, a right, a name and each 
     fingerprintOf(BASE, 'api', { READ_TOKEN: 'old' }),
     fingerprintOf({ c: BASE.a, b: BASE.b }),
     changed({ tokens: ['1'] }),
-    changed({ tokens: ['1', '3'] }, { tokens: ['2'] }),
+    changed({ tokens: ['1', '3'] }, { ...BASE.b, tokens: ['2'] }),
     changed({ append: ['x'], read: ['y'] }),
     changed({ read: ['z'] }),
     changed({ amqpDefault: true }),
