@@ -39,8 +39,8 @@ FROM ${NODE_IMAGE}
 # PID 1 gets no default action for a signal: until Node has its handlers, a SIGTERM would be lost. tini passes it on from the start.
 RUN command -v tini >/dev/null \
  || (apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/*)
-# The only place that is written to. A named volume that is mounted here takes its owner over.
-RUN mkdir /data && chown 1000:1000 /data
+# The only place that is written to. A named volume that is mounted here takes over its owner and mode.
+RUN mkdir -m 700 /data && chown 1000:1000 /data
 WORKDIR /app
 COPY --from=build /app/packages/image/docker-entrypoint.sh /usr/local/bin/replicated-log
 COPY --from=build /app/package.json ./

@@ -9,6 +9,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileReason } from '#process/file-error';
+import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { type StoreLock, takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
 import { LaunchError, messageOf } from './broker/launch-error';
@@ -280,7 +281,7 @@ export class Launcher {
 
 async function takeLock(dataDir: string): Promise<StoreLock> {
   try {
-    mkdirSync(dataDir, { recursive: true });
+    mkdirSync(dataDir, { recursive: true, mode: PRIVATE_FOLDER_MODE });
     return await takeStoreLock(dataDir);
   } catch (cause) {
     if (!(cause instanceof StorageError) || cause.code !== 'locked') throw unusable(dataDir, cause);

@@ -14,6 +14,7 @@ import pino from 'pino';
 import { prettyFactory } from 'pino-pretty';
 import type { LogLevel } from '#process/node-settings';
 import type { LogEvent } from '#protocol/log-events';
+import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { messageOf } from './broker/launch-error';
 import { compact, fieldsOf, type LogLine } from './log-line';
 
@@ -55,7 +56,7 @@ export class NodeLog {
     public level: LogLevel,
     private readonly show: (text: string) => void,
   ) {
-    this.write(() => mkdirSync(dirname(path), { recursive: true }));
+    this.write(() => mkdirSync(dirname(path), { recursive: true, mode: PRIVATE_FOLDER_MODE }));
     for (const old of [path, `${path}.1`]) this.write(() => rmSync(old, { force: true }));
   }
 

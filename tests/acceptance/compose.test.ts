@@ -177,6 +177,7 @@ describe('docker compose up', () => {
         expect(await project.run(node, 'id', '-u')).toBe('1000');
         expect(await project.run(node, 'sh', '-c', 'touch /app/x 2>/dev/null || echo refused')).toBe('refused');
         expect(await project.run(node, 'ls', '/data')).toContain('lock');
+        expect(await project.run(node, 'stat', '-c', '%a', '/data')).toBe('700');
         const limits = await project.inspect(node, '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}}');
         expect(limits).toBe(`${512 * 2 ** 20} unless-stopped`);
       }

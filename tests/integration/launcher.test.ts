@@ -1,7 +1,7 @@
 /** `npm start`: what a user sees of it, and that nothing of it is left, however it ends. */
 
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { eventually } from '../support/eventually';
@@ -85,8 +85,12 @@ afterEach(async () => {
 });
 
 it('npm start brings up a log that outlives Ctrl-C, a node that was killed, and a launcher that was killed', async () => {
+  // The launcher must create the folder itself.
+  rmSync(place.dataDir, { recursive: true });
   const first = start();
   await first.isUp();
+  for (const folder of ['.', 'broker', 'logs', 'master', 'secondary-1'])
+    expect([folder, statSync(join(place.dataDir, folder)).mode & 0o777]).toEqual([folder, 0o700]);
   expect(first.output).toMatch(/ {2}master +http:\/\/127\.0\.0\.1:\d+ +ready, 0 entries, pid \d+\n/);
   expect(first.output).toMatch(/ {2}secondary-2 +http\S+ +ready, 0 entries, pid \d+\n/);
   expect(first.output).toContain(place.dataDir);

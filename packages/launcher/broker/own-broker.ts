@@ -16,6 +16,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { extname, join, resolve } from 'node:path';
 import type { Environment } from '#process/settings';
+import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { quoted, runCommand } from './command';
 import { greet } from './given-broker';
 import { LaunchError, messageOf } from './launch-error';
@@ -133,7 +134,7 @@ export class OwnBroker {
       const dataDir = resolve(options.dataDir ?? mkdtempSync(join(tmpdir(), 'replicated-log-broker-')));
       let broker: OwnBroker | undefined;
       try {
-        mkdirSync(join(dataDir, 'log'), { recursive: true });
+        mkdirSync(join(dataDir, 'log'), { recursive: true, mode: PRIVATE_FOLDER_MODE });
         const ports = await choosePorts(launches === 1 ? options.ports : undefined);
         const setup = { dataDir, ports, definitions: renderDefinitions(login) };
         broker = new OwnBroker(specify(setup), setup, options, login);

@@ -12,6 +12,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, extname, isAbsolute, join } from 'node:path';
 import type { Environment } from '#process/settings';
+import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { cachedCommandFolders, createCache } from './download/cache';
 import type { Command } from './leash/leash';
 import { DOCUMENTED_LOGIN, renderImport } from './logins';
@@ -125,7 +126,7 @@ export async function tryPrivateNode(
     // recognizes it.
     const mark = `replicated_log_node ${nodeName}`;
     options.log(`starting a private RabbitMQ node, ${nodeName}, in ${dataDir}`);
-    mkdirSync(env.HOME, { recursive: true });
+    mkdirSync(env.HOME, { recursive: true, mode: PRIVATE_FOLDER_MODE });
     const definitionsFile = join(dataDir, 'definitions.json');
     return {
       title: `a private node in ${dataDir}`,

@@ -12,6 +12,7 @@ import { mkdir, readdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOutOfSpace, storageFault } from '#storage/storage-fault';
 import { blockBytesOf } from './block-size';
+import { PRIVATE_FOLDER_MODE } from './file-system';
 
 /**
  * The total size, which is enough for the files that a trim writes, including the recent postings of both
@@ -76,7 +77,7 @@ async function complete(directory: string, folder: string, mustProveMargin: bool
   const neededBytes = marginBytes + missing.reduce((sum, name) => sum + bytesOf(name), 0);
   if (blocks > 0 && bavail * blockBytes < neededBytes) return false;
   if (files > 0 && ffree < BALLAST_PARTS + missing.length) return false;
-  if (held === null) await mkdir(folder);
+  if (held === null) await mkdir(folder, PRIVATE_FOLDER_MODE);
   for (const name of missing) await write(join(folder, name), bytesOf(name));
   // statfs does not show a quota, so only a write proves that the space is available.
   if (mustProveMargin) await write(join(folder, PROBE), marginBytes);

@@ -54,7 +54,7 @@ export interface OpenDirectory {
 
 /** The operations that take a path. `nodeFileSystem` is the real implementation. */
 export interface FileSystem {
-  /** Makes the folder and its missing parents, durably. */
+  /** Makes the folder and its missing parents, durably. An existing folder keeps its mode. */
   makeDirectory(path: string): Promise<void>;
   /** Returns the names in a folder, in no particular order. */
   list(path: string): Promise<readonly string[]>;
@@ -74,6 +74,9 @@ export interface FileSystem {
   /** Opens the folder, syncs it and closes it. */
   syncDirectory(path: string): Promise<void>;
 }
+
+/** The mode of every folder that is created for data. Other local users must not read the log. */
+export const PRIVATE_FOLDER_MODE = 0o700;
 
 const FLAGS = { create: 'w+', read: 'r', write: 'r+' } as const;
 
@@ -209,11 +212,13 @@ class NodeDirectory implements OpenDirectory {
 export const nodeFileSystem: FileSystem = {
   async makeDirectory(path) {
     // A recursive mkdir reports a full disk as ENOENT; a plain one has the real error.
-    const first = await fs.promises.mkdir(path, { recursive: true }).catch(async (error: unknown) => {
-      if (errorCode(error) !== 'ENOENT') throw error;
-      await fs.promises.mkdir(path);
-      return path;
-    });
+    const first = await fs.promises
+      .mkdir(path, { recursive: true, mode: PRIVATE_FOLDER_MODE })
+      .catch(async (error: unknown) => {
+        if (errorCode(error) !== 'ENOENT') throw error;
+        await fs.promises.mkdir(path, PRIVATE_FOLDER_MODE);
+        return path;
+      });
     if (first === undefined) return;
     // `first` is the topmost new folder. The name of each new folder is made durable by a sync of its parent.
     for (let at = resolve(path); at.length >= resolve(first).length; at = dirname(at)) {
