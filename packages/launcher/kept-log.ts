@@ -105,7 +105,7 @@ export async function keepLogId(dataDir: string, id: string): Promise<void> {
 /**
  * Returns whether the folder holds a store. Only the file names are checked, so a damaged store counts too.
  */
-async function holdsStore(directory: string): Promise<boolean> {
+export async function holdsStore(directory: string): Promise<boolean> {
   const names = (await readdir(directory).catch(nullIfMissing)) ?? [];
   return names.some((name) => name === MANIFEST || firstIndexOf(name) !== null);
 }

@@ -1,15 +1,13 @@
 /**
  * Starts and stops a local cluster, for `npm start` and `startLog()`.
  *
- * A start locks the data folder, checks the ports, provides a RabbitMQ, starts the nodes and prints the
+ * A start claims the data folder, checks the ports, provides a RabbitMQ, starts the nodes and prints the
  * greeting. A stop ends all nodes in parallel and then RabbitMQ, within the 10 s that a shutdown may take.
  * After a failed or interrupted start, the caller must call `stop` too.
  */
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileReason } from '#process/file-error';
-import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { type StoreLock, takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
 import { LaunchError, messageOf } from './broker/launch-error';
@@ -20,6 +18,7 @@ import { retry } from './broker/retry';
 import { rlogFor, START, shownPath } from './commands';
 import { Control } from './control';
 import { resumeLeftovers } from './control-file';
+import { claimDataFolder } from './data-folder';
 import { type GreetedNode, type GreetingFacts, renderGreeting } from './greeting';
 import { findLogId, keepLogId, prepareLog } from './kept-log';
 import type { LauncherHost } from './launcher-host';
@@ -88,7 +87,7 @@ export class Launcher {
     checkNodes(settings, usesKeptId ? await this.findLogId(folders) : null);
     const ports = plans.map(({ name, port }) => `${name} (${port})`).join(', ');
     say(`Setting up a replicated log in ${memory ? 'memory' : shownPath(dataDir)}: RabbitMQ, ${ports}`);
-    this.lock = await takeLock(dataDir);
+    this.lock = await takeFolder(dataDir, say);
     const wasLockAbandoned = this.lock.takenFrom !== null;
     if (wasLockAbandoned) {
       say('  the previous launcher was killed: waiting for its nodes to exit');
@@ -279,11 +278,12 @@ export class Launcher {
   }
 }
 
-async function takeLock(dataDir: string): Promise<StoreLock> {
+async function takeFolder(dataDir: string, say: (text: string) => void): Promise<StoreLock> {
   try {
-    mkdirSync(dataDir, { recursive: true, mode: PRIVATE_FOLDER_MODE });
+    await claimDataFolder(dataDir, say);
     return await takeStoreLock(dataDir);
   } catch (cause) {
+    if (cause instanceof LaunchError) throw cause;
     if (!(cause instanceof StorageError) || cause.code !== 'locked') throw unusable(dataDir, cause);
     const text = `A log is running here already: ${cause.message}.
 Use that one, or stop it with Ctrl-C in its terminal (kill PID from elsewhere), or give this one its own place:

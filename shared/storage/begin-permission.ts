@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { FileSystem } from './disk/io/file-system';
 import { removeSmallFile, replaceSmallFile } from './disk/io/small-file';
 
-const BEGIN = 'begin';
+export const BEGIN = 'begin';
 
 interface StoreLocation {
   readonly fileSystem: FileSystem;

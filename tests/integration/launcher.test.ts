@@ -1,7 +1,7 @@
 /** `npm start`: what a user sees of it, and that nothing of it is left, however it ends. */
 
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { eventually } from '../support/eventually';
@@ -213,6 +213,14 @@ it('a port in use is named, with what to do, and nothing is started', async () =
   } finally {
     other.close();
   }
+});
+
+it('a first start leaves a folder with other files alone, and names --data', async () => {
+  writeFileSync(join(place.dataDir, 'customers.csv'), 'ann');
+  const launcher = start();
+  expect(await launcher.ended()).toBe(69);
+  expect(launcher.output).toMatch(/holds other files, such as "customers.csv".*npm start -- --data DIR/s);
+  expect(readdirSync(place.dataDir)).toEqual(['customers.csv']);
 });
 
 it('a data folder that is a file is named', async () => {
