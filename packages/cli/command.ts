@@ -96,17 +96,21 @@ export interface Command {
 /**
  * Defines a command that talks to the log.
  * @param words the shell's completions of the first operand
+ * @param runOffline runs the forms of the command that need no node, and returns null for the others. These
+ * forms work even if the nodes cannot be chosen, for example because the local cluster is stopped.
  */
 export function defineCommand<Values>(
   program: Program<Values>,
   run: (parsed: Arguments<Values>, context: Context) => Promise<number>,
   words: readonly string[] = [],
+  runOffline: (parsed: Arguments<Values>, local: Local) => Promise<number> | null = () => null,
 ): Command {
   type Whole = Values & NodeValues & { readonly '--retry': number | null };
   const whole = { ...program, options: { ...program.options, ...LOG_OPTIONS } } as unknown as Program<Whole>;
   return defineLocal(
     whole,
-    async (parsed, local, args) => run(parsed, await contextOf(parsed.values, { ...local, args })),
+    async (parsed, local, args) =>
+      runOffline(parsed, local) ?? run(parsed, await contextOf(parsed.values, { ...local, args })),
     words,
   );
 }

@@ -4,10 +4,12 @@
  * The launcher's address and token are in `control.json` in its data folder. docs/cli.md describes the
  * requests.
  */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { RefusedError, RlogError, refusalOf, UnreachableError } from '#client/errors';
+import { copyOf, RefusedError, RlogError, refusalOf, UnreachableError } from '#client/errors';
 import { quoted } from '#launcher/broker/command';
+import { hasHadLauncher } from '#launcher/folder-traces';
 import { fileReason } from '#process/file-error';
 import type { Environment } from '#process/settings';
 import { systemErrorCode } from '#process/system-error';
@@ -76,24 +78,41 @@ export class LauncherClient {
       },
     );
     if (response.ok) return (await response.json()) as Answer;
+    // A killed launcher leaves its file behind, and another program may have its port by now.
+    if (response.status === 401) throw notRunning(this.dataDir, await refusalOf(response));
     throw await refusalOf(response);
   }
 }
 
-/** Returns the nodes of the local cluster, or an empty list if no launcher can be found or asked. */
-export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonly LaunchedNode[]> {
+/**
+ * Returns the nodes of the local cluster, or null if the data folder is not that of a cluster.
+ * @throws RlogError if the folder's cluster is not running, or if that cannot be known. A default address
+ * might lead to somebody else's log.
+ */
+export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonly LaunchedNode[] | null> {
+  const dataDir = RLOG_DATA || DATA_DIR;
   try {
-    const launcher = await LauncherClient.find(RLOG_DATA || null);
-    return await launcher.nodes(ADDRESSES_MS_MAX);
-  } catch (error) {
-    if (error instanceof RlogError) return [];
-    throw error;
+    const launcher = await LauncherClient.find(dataDir).catch(async (error: unknown) => {
+      const isMistyped = Boolean(RLOG_DATA) && !existsSync(dataDir);
+      if (isMistyped || (await hasHadLauncher(dataDir).catch(() => true))) throw error;
+      return null;
+    });
+    return (await launcher?.nodes(ADDRESSES_MS_MAX)) ?? null;
+  } catch (cause) {
+    if (!(cause instanceof RlogError)) throw cause;
+    const otherLog = 'or name another log with --url';
+    if (!(cause instanceof UnreachableError)) throw copyOf(cause, `${cause.message}, ${otherLog}`);
+    const text = `the cluster with the data folder ${dataDir} is not running: start it with ${upCommand(dataDir)}, ${otherLog}`;
+    throw new UnreachableError(text, false, { cause });
   }
 }
 
+function upCommand(dataDir: string): string {
+  return dataDir === DATA_DIR ? 'rlog up' : `rlog up --data ${quoted(dataDir)}`;
+}
+
 function notRunning(dataDir: string, cause: unknown): RlogError {
-  const up = dataDir === DATA_DIR ? 'rlog up' : `rlog up --data ${quoted(dataDir)}`;
-  const hint = `start one with ${up}, or name its folder with --data`;
+  const hint = `start one with ${upCommand(dataDir)}, or name its folder with --data`;
   return new UnreachableError(`no cluster runs here with the data folder ${dataDir}: ${hint}`, false, { cause });
 }
 

@@ -5,7 +5,7 @@
  * 1. The URLs of `--url`, or the local cluster whose folder `--data` names.
  * 2. The saved context that `--context` names, or else the context in use.
  * 3. The local cluster in the folder that RLOG_DATA names, or else in the default data folder.
- * 4. `URL_DEFAULT`.
+ * 4. `URL_DEFAULT`, but only if that folder has never had a cluster.
  *
  * A context's token is used only together with that context's URLs.
  */
@@ -82,7 +82,7 @@ const NO_NAMES: Target['names'] = new Map();
 /**
  * Returns the nodes and the token that the options and the environment select.
  * @throws WrongUse if the options conflict, or the context or the token cannot be read
- * @throws RlogError if the launcher of the `--data` folder cannot be asked
+ * @throws RlogError if the local cluster is meant, but its launcher cannot be asked
  */
 export async function targetOf(values: NodeValues, environment: Environment): Promise<Target> {
   const { '--url': urls, '--token': token, '--token-file': file, '--context': name, '--data': folder = null } = values;
@@ -99,9 +99,10 @@ export async function targetOf(values: NodeValues, environment: Environment): Pr
   return { urls: context.urls, token: chosen, names: NO_NAMES };
 }
 
-function localTarget(nodes: readonly LaunchedNode[], token: Target['token']): Target {
+function localTarget(nodes: readonly LaunchedNode[] | null, token: Target['token']): Target {
+  if (nodes === null) return { urls: [URL_DEFAULT], token, names: NO_NAMES };
   const names = new Map(nodes.map(({ id, url }) => [url, id]));
-  return { urls: names.size > 0 ? [...names.keys()] : [URL_DEFAULT], token, names };
+  return { urls: [...names.keys()], token, names };
 }
 
 /**

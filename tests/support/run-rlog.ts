@@ -22,7 +22,6 @@ export async function runRlog(args: readonly string[], { input = [], answer, ...
   let [out, complaints] = ['', ''];
   const questions: string[] = [];
   const host: Host = {
-    environment: {},
     isTerminal: false,
     write: async (written) => {
       out += written;
@@ -43,6 +42,8 @@ export async function runRlog(args: readonly string[], { input = [], answer, ...
     interruptible: (run) => run(more.signal ?? new AbortController().signal),
     signal: new AbortController().signal,
     ...more,
+    // The checkout's own ./data may belong to a cluster of the developer.
+    environment: { RLOG_DATA: __dirname, ...more.environment },
   };
   return { code: await rlog(args, host), out, complaints, questions };
 }

@@ -22,7 +22,7 @@ const CHANGES: Readonly<Record<string, (name: string, saved: Contexts, values: A
   add: async (name, { current, contexts }, values) => {
     if (!/^[\w.-]+$/.test(name))
       throw new WrongUse(`"${name}" is not a valid name: use letters, digits, ".", "-" and "_"`);
-    const saved = { current: current ?? name, contexts: new Map(contexts).set(name, contextIn(values)) };
+    const saved = { current, contexts: new Map(contexts).set(name, contextIn(values)) };
     return { saved, state: saved.current === name ? 'saved and in use' : 'saved' };
   },
   use: async (name, saved) => {
@@ -42,7 +42,7 @@ export const CONTEXT = defineLocal(
     does: 'Manages named contexts: saved node URLs and tokens.',
     synopsis: [
       'rlog context                         lists the contexts; * marks the current one',
-      'rlog context add NAME --url URL      adds or replaces one; the first becomes current',
+      'rlog context add NAME --url URL      adds or replaces one',
       'rlog context use NAME                makes it the default for other commands',
       'rlog context remove NAME',
     ],

@@ -31,8 +31,7 @@ Examples:
   rlog verify --url http://127.0.0.1:8000
   rlog verify rlog-2026-05-01.backup`,
   }),
-  async ({ values, operands }, context) => {
-    if (operands.length > 0) return verifyBackups(operands, context);
+  async ({ values }, context) => {
     const committed = values['--committed'];
     const nodes = await findNodes(context);
     const read = await compareLogs(
@@ -65,6 +64,8 @@ Examples:
     await context.output.say(isComplete ? successMessage(compared.length) : incompleteMessage(unread, compared.length));
     return isComplete ? EXIT.done : EXIT.unreachable;
   },
+  [],
+  ({ operands }, local) => (operands.length > 0 ? verifyBackups(operands, local) : null),
 );
 
 function successMessage(count: number): string {

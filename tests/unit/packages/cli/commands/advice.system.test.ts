@@ -64,6 +64,7 @@ describe('the advice on arguments', () => {
     await fill('a');
     const world = { environment: { HOME: folder } };
     await run(`context add prod --url ${url}`, world);
+    await run('context use prod', world);
     const meant = adviceIn(await run(command, world), /did you mean (\S+)\?/);
     expect(await run(command.replace(typo, meant), world)).toMatchObject(printed(/^1\ta\t/));
   });
@@ -106,6 +107,7 @@ describe('the advice on tokens and contexts', () => {
     writeFileSync(join(folder, 'token'), 'api-token\n');
     const list = (options, variables = {}) => run(`list${options}`, { environment: { HOME: folder, ...variables } });
     await run(`context add prod --url ${url}`, { environment: { HOME: folder } });
+    await run('context use prod', { environment: { HOME: folder } });
     for (const target of [` --url ${url}`, '', ' --context prod']) {
       adviceIn(await list(target), /add --token or --token-file, or set RLOG_TOKEN unless you use --context/);
       for (const option of ['--token api-token', '--token-file ./token'])

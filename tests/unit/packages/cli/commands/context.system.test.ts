@@ -4,6 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { targetOf } from '#cli/target';
 import { Control } from '#launcher/control';
+import { claimDataFolder } from '#launcher/data-folder';
+import { keepLogId } from '#launcher/kept-log';
+import { writeBeginPermission } from '#storage/write-begin-permission';
+import { RECORDED } from '#tests/contract/releases/recording';
 import { FakeNode } from '#tests/support/fakes/launched-node';
 import { runRlog } from '#tests/support/run-rlog';
 
@@ -24,6 +28,8 @@ it('saves, lists, uses and removes them, in a file for the user alone', async ()
   writeFileSync(tokenFile, 'secret\n');
   expect((await context('add', 'prod', '--url', 'https://a,https://b', '--token-file', tokenFile)).code).toBe(0);
   expect((await context('add', 'test', '--url', 'http://t', '--token', 'open')).out).toBe('test\tis saved\n');
+  expect((await target()).urls).toEqual(['http://127.0.0.1:8000']);
+  expect((await context('use', 'prod')).code).toBe(0);
   expect((await context()).out).toBe(`*\tprod\thttps://a,https://b\t${tokenFile}\n\ttest\thttp://t\tsaved\n`);
   expect(statSync(join(home, '.config/rlog/contexts.json')).mode & 0o777).toBe(0o600);
 
@@ -52,6 +58,8 @@ it('where nothing says which nodes, they are those of the cluster that runs here
     expect(out).toMatch(/^node-0\t-\tunreachable\t.*\nnode-1\t-\tunreachable\t/);
     expect((await target({ '--url': ['http://other'] })).urls).toEqual(['http://other']);
     await context('add', 'prod', '--url', 'https://a');
+    expect((await target()).urls).toEqual(urls);
+    await context('use', 'prod');
     expect((await target()).urls).toEqual(['https://a']);
     await context('remove', 'prod');
   } finally {
@@ -59,6 +67,49 @@ it('where nothing says which nodes, they are those of the cluster that runs here
   }
   // A launcher that was killed leaves its file.
   writeFileSync(join(home, 'control.json'), JSON.stringify({ url: control.url }));
+  await expect(target()).rejects.toThrow('is not running');
+});
+
+describe('a command in a folder whose cluster is stopped', () => {
+  const append = (RLOG_DATA) => runRlog(['append', 'm'], { environment: { HOME: home, RLOG_DATA } });
+  const NOT_RUNNING = {
+    code: 4,
+    complaints: expect.stringMatching(/is not running: start it with rlog up --data .*--url\n$/),
+  };
+
+  it.each([
+    ['has a log', () => keepLogId(home, '0123456789abcdef')],
+    ['is being started for the first time', () => claimDataFolder(home, () => undefined)],
+  ])('says so if the folder %s', async (_, prepare) => {
+    await prepare();
+    expect(await append(home)).toMatchObject(NOT_RUNNING);
+    expect((await target({ '--url': ['http://other'] })).urls).toEqual(['http://other']);
+  });
+
+  it('still verifies a backup, which needs no node', async () => {
+    await keepLogId(home, '0123456789abcdef');
+    const command = ['verify', join(RECORDED, '0.9.0/whole.backup')];
+    expect(await runRlog(command, { environment: { HOME: home, RLOG_DATA: home } })).toMatchObject({ code: 0 });
+  });
+
+  it('says so if another launcher has taken the port of the killed one', async () => {
+    const other = await Control.open(home, () => [new FakeNode('other')]);
+    try {
+      writeFileSync(join(home, 'control.json'), JSON.stringify({ url: other.url.replace(/:\w+@/, ':former@') }));
+      expect(await append(home)).toMatchObject(NOT_RUNNING);
+    } finally {
+      other.close();
+    }
+  });
+
+  it('does not take a mistyped RLOG_DATA for port 8000', async () => {
+    expect(await append(join(home, 'dta'))).toMatchObject(NOT_RUNNING);
+  });
+});
+
+it('a folder of nodes that were started by hand leaves the default address in force', async () => {
+  await writeBeginPermission(join(home, 'master'));
+  writeFileSync(join(home, 'control.json'), '{"of": "another program"}');
   expect((await target()).urls).toEqual(['http://127.0.0.1:8000']);
 });
 
