@@ -122,6 +122,7 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
       // `wipe` deletes the broker's data. `clear`, which runs before each start and after each exit, removes
       // the container but keeps the named volume.
       wipe: [['docker', 'volume', 'rm', '--force', `${name}-data`]],
+      storage: { kind: 'container', hasData: () => mayHaveVolume(`${name}-data`, options) },
       files: {},
       prepare: [
         ['docker', ...createArguments({ name, ...ports })],
@@ -136,6 +137,15 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
       clear: [['docker', 'rm', '--force', '--volumes', name]],
     };
   });
+}
+
+/** Resolves with false only if the engine says that the volume does not exist. */
+function mayHaveVolume(volume: string, { env }: DockerOptions): Promise<boolean> {
+  const command = ['docker', 'volume', 'ls', '--quiet', '--filter', `name=${volume}`];
+  return runCommand(command, { env, timeoutMs: ENGINE_MS }).then(
+    (names) => names !== '',
+    () => true,
+  );
 }
 
 export function createArguments(spec: { name: string; amqp: number; management: number }): string[] {

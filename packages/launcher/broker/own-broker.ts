@@ -18,6 +18,7 @@ import { extname, join, resolve } from 'node:path';
 import type { Environment } from '#process/settings';
 import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { quoted, runCommand } from './command';
+import { type BrokerStorage, FirstStart } from './first-start';
 import { greet } from './given-broker';
 import { LaunchError, messageOf } from './launch-error';
 import type { Command, Leash } from './leash/leash';
@@ -71,6 +72,7 @@ export interface BrokerSpec extends Omit<Leash, 'folder' | 'orphaned'> {
   readonly logs: readonly string[];
   /** The commands that delete everything the broker has stored, including data outside its folder. */
   readonly wipe: readonly Command[];
+  readonly storage: BrokerStorage;
 }
 
 /**
@@ -167,8 +169,12 @@ export class OwnBroker {
   async start(signal = new AbortController().signal): Promise<void> {
     signal.throwIfAborted();
     // If the log file exists before this object's first start, an earlier launch has used the folder.
-    const hasOldData = this.ended === undefined && existsSync(this.spec.log);
-    const child = this.spawn();
+    const wasUsed = this.ended === undefined && existsSync(this.spec.log);
+    const firstStart =
+      this.options.dataDir === undefined ? null : new FirstStart(this.setup.dataDir, this.spec.storage);
+    const mustWipe = (await firstStart?.begin()) === true;
+    if (mustWipe) this.options.log('the first start of this RabbitMQ was interrupted; setting it up again');
+    const child = this.spawn(mustWipe);
     this.child = child;
     const death = new AbortController();
     const ended = once(child, 'exit').then(([code, by]) => String(by ?? `exit code ${code}`));
@@ -180,15 +186,17 @@ export class OwnBroker {
       await Promise.race([once(child, 'message'), ended]);
       const either = AbortSignal.any([signal, death.signal]);
       this.product = await retry(() => greet(this.privateUrl), { ...READY_WAIT, signal: either });
+      await firstStart?.complete();
     } catch (cause) {
       const logs = this.spec.logs.filter((path) => existsSync(path)).map(tail);
       // The broker is killed, because a graceful shutdown of a half-booted broker can take long and saves
       // nothing.
       await this.end('SIGUSR2');
+      await firstStart?.fail();
       signal.throwIfAborted();
       await this.requireFreePorts();
       logs.unshift(`RabbitMQ did not start: ${messageOf(cause)}`);
-      if (hasOldData) logs.push(resetAdvice(this.spec.wipe));
+      if (wasUsed && !mustWipe) logs.push(resetAdvice(this.spec.wipe));
       throw new LaunchError(logs.join('\n'), { code: 'start-failed', cause });
     }
     // The leash must not keep this process alive. If this process exits without calling `stop`, the leash
@@ -241,15 +249,19 @@ export class OwnBroker {
       throw new LaunchError(['another process has taken its port:', ...refused].join('\n'), { code: 'port-taken' });
   }
 
-  /** Starts the leash, which starts the broker. */
-  private spawn(): ChildProcess {
+  /**
+   * Starts the leash, which starts the broker.
+   * @param mustWipe makes the leash delete the broker's data first, once no earlier server can be using it
+   */
+  private spawn(mustWipe: boolean): ChildProcess {
     const { spec, options } = this;
     const { dataDir } = this.setup;
     // If this process exits without calling `stop`, the leash runs these commands to delete a temporary
     // broker's data.
     const orphaned: Command[] =
       options.dataDir === undefined ? [...spec.wipe, [process.execPath, '-e', REMOVE_FOLDER, dataDir]] : [];
-    const { files, prepare, command, halt, log, clear } = spec;
+    const { files, command, halt, log, clear } = spec;
+    const prepare = mustWipe ? [...spec.wipe, ...spec.prepare] : spec.prepare;
     const leash: Leash = { folder: dataDir, files, prepare, command, halt, log, clear, orphaned };
     const extension = extname(__filename);
     // TypeScript sources need a loader, whereas the compiled scripts do not.

@@ -133,6 +133,7 @@ export async function tryPrivateNode(
       env,
       logs: [env.RABBITMQ_LOGS, log],
       wipe: [['rm', '-rf', join(dataDir, 'mnesia')]],
+      storage: { kind: 'private-node', hasData: async () => existsSync(join(dataDir, 'mnesia')) },
       files: {
         [env.RABBITMQ_CONFIG_FILE]:
           renderConf(ports) + (cluster ? renderClusterConf([...cluster.peers, options.name]) : ''),

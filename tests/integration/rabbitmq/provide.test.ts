@@ -182,6 +182,27 @@ story('a private node for a test', () => {
 });
 
 story('interruption and failure', () => {
+  it('starts after a first start that was interrupted while it created its tables, and then keeps its data', async () => {
+    const dataDir = join(temporary, 'interrupted');
+    const abort = new AbortController();
+    const interrupted = expect(startNode({ dataDir, signal: abort.signal })).rejects.toThrow();
+    const files = () => readdirSync(join(dataDir, 'mnesia'), { recursive: true }).join();
+    await eventually('it creates its tables', () => expect(files()).toMatch(/schema\.DAT|coordination/));
+    abort.abort();
+    await interrupted;
+    const lines = [];
+    for (const published of ['m', undefined]) {
+      const broker = await startNode({ dataDir, log: (line) => lines.push(line) });
+      try {
+        await look(broker.amqpUrl, published);
+        await expectKept(broker.amqpUrl);
+      } finally {
+        await broker.stop();
+      }
+    }
+    expect(lines.filter((line) => line.includes('was interrupted'))).toHaveLength(1);
+  });
+
   it('stops what it has started when aborted while the node boots', async () => {
     const abort = new AbortController();
     const providing = startNode({ signal: abort.signal });

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -91,5 +91,35 @@ describe('an installed server', () => {
 
   it('of the system is started by its own script, not by the wrapper', () => {
     expect(findServer({ PATH: '' }, systemScript())).toMatchObject({ script: systemScript() });
+  });
+});
+
+describe('the data of a server that does not come up', () => {
+  let dataDir: string;
+  beforeEach(() => {
+    dataDir = mkdtempSync(join(tmpdir(), 'rlog-first-start-'));
+  });
+  afterEach(() => rmSync(dataDir, { recursive: true }));
+
+  /** Runs a server that leaves a file with this name in its data, and exits. Returns the error and the files. */
+  async function failWith(name: string) {
+    const script = join(dataDir, 'server');
+    writeFileSync(script, `#!/bin/sh\nmkdir -p "$RABBITMQ_MNESIA_BASE" && touch "$RABBITMQ_MNESIA_BASE/${name}"\n`, {
+      mode: 0o755,
+    });
+    const options = { name: 'first', dataDir, env: process.env, log: () => undefined };
+    const error = await tryPrivateNode(options, { script, epmd: 'true' }).catch(String);
+    return { blamesVersion: error.includes('version of RabbitMQ'), files: readdirSync(join(dataDir, 'mnesia')) };
+  }
+
+  it('is deleted if no start has ever completed', async () => {
+    await failWith('first');
+    expect(await failWith('second')).toEqual({ blamesVersion: false, files: ['second'] });
+  });
+
+  it('is kept if it was there before, however many starts fail', async () => {
+    mkdirSync(join(dataDir, 'mnesia', 'queued'), { recursive: true });
+    await failWith('first');
+    expect(await failWith('second')).toEqual({ blamesVersion: true, files: ['first', 'queued', 'second'] });
   });
 });
