@@ -55,8 +55,9 @@ export async function launchLog(
   cleanup.add(() => broker.stop());
   const { amqpUrl, management } = broker;
   const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };
-  // The ports are chosen as late as possible, because another log could take them until the nodes listen.
-  const port = await freePortRow(planNodes(wanted).length);
+  const reservation = new AbortController();
+  cleanup.add(async () => reservation.abort());
+  const port = await freePortRow(planNodes(wanted).length, reservation.signal);
   const settings = { ...wanted, environment, port };
   if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
   const end = new AbortController();

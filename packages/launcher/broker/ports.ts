@@ -9,7 +9,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { createServer } from 'node:net';
 
 export const LOOPBACK = '127.0.0.1';
@@ -40,22 +40,39 @@ async function drawPort(taken: readonly number[]): Promise<number> {
   let code: string | null = null;
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const port = randomInt(RANGE.from, RANGE.to);
-    // The lock comes first, so that the check never binds a port that another caller is about to use.
-    const gotLock = !taken.includes(port) && (await tryLock(port));
-    code = gotLock ? await whyNotFree(LOOPBACK, port) : 'EADDRINUSE';
+    code = taken.includes(port) ? 'EADDRINUSE' : await reservePorts([port]);
     if (code === null) return port;
   }
   throw new Error(`found no free port from ${RANGE.from} to ${RANGE.to - 1} on ${LOOPBACK}: ${code}`);
 }
 
 /**
- * Reserves a TCP port against other callers of this module, and returns false if it is reserved already.
- *
- * The TCP port is unbound while its server starts or restarts, so the UDP port of the same number serves as a
- * lock until this process exits. Where UDP is forbidden, the port is used without a lock.
+ * Reserves all of the ports on loopback against other callers of this module, or none of them. Returns null,
+ * or else the error code of the first port that is reserved or not free.
+ * @param until ends the reservation. Without it, the ports stay reserved until this thread exits.
  */
-async function tryLock(port: number): Promise<boolean> {
-  const lock = createSocket('udp4').bind({ address: LOOPBACK, port, exclusive: true });
+export async function reservePorts(ports: readonly number[], until?: AbortSignal): Promise<string | null> {
+  const release = new AbortController();
+  setMaxListeners(0, release.signal);
+  for (const port of ports) {
+    // The lock comes first, so that the check never binds a port that another caller is about to use.
+    const code = (await tryLock(port, release.signal)) ? await whyNotFree(LOOPBACK, port) : 'EADDRINUSE';
+    if (code === null) continue;
+    release.abort();
+    return code;
+  }
+  until?.addEventListener('abort', () => release.abort());
+  return null;
+}
+
+/**
+ * Locks a TCP port until `signal` aborts, and returns false if it is locked already.
+ *
+ * The TCP port is unbound while its server starts or restarts, so the UDP port of the same number serves as
+ * the lock. Where UDP is forbidden, the port is used without a lock.
+ */
+async function tryLock(port: number, signal: AbortSignal): Promise<boolean> {
+  const lock = createSocket({ type: 'udp4', signal }).bind({ address: LOOPBACK, port, exclusive: true });
   try {
     await once(lock, 'listening');
     lock.unref();
