@@ -21,8 +21,10 @@ export const IMAGE = 'rabbitmq:4.4-management';
 
 const DEFINITIONS = '/etc/rabbitmq/definitions.json';
 
-/** The timeout of a query to the Docker engine. A running engine answers within milliseconds. */
-const ENGINE_MS = 3_000;
+/** The wait for the Docker engine. Docker Desktop needs up to 10 s to wake from its resource saver. */
+const ENGINE_MS = 15_000;
+/** The user is told about a wait that lasts this long. A running engine answers within milliseconds. */
+const SLOW_ENGINE_MS = 2_000;
 /** The timeout for the first line of output of a pull, which shows that the registry answers. */
 const REGISTRY_MS = 15_000;
 /** The timeout of a whole pull, which allows for about 100 MB over a slow connection. */
@@ -38,7 +40,12 @@ type DockerOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
  */
 export async function whyNoContainer(options: DockerOptions): Promise<string | undefined> {
   const { env, log, signal } = options;
-  const docker = (...args: string[]) => runCommand(['docker', ...args], { env, signal, timeoutMs: ENGINE_MS });
+  const timeout = AbortSignal.timeout(ENGINE_MS);
+  const either = AbortSignal.any([timeout, ...(signal ? [signal] : [])]);
+  // The signal ends both commands at one deadline.
+  const docker = (...args: string[]) =>
+    runCommand(['docker', ...args], { env, signal: either, timeoutMs: 2 * ENGINE_MS });
+  const notice = setTimeout(() => log(`waiting up to ${ENGINE_MS / 1000} s for Docker to answer`), SLOW_ENGINE_MS);
   try {
     const host = await docker('context', 'inspect', '--format', '{{.Endpoints.docker.Host}}');
     // A remote engine would publish the broker's ports on the loopback of its own machine.
@@ -46,7 +53,10 @@ export async function whyNoContainer(options: DockerOptions): Promise<string | u
     if ((await docker('image', 'ls', '--quiet', IMAGE)) !== '') return undefined;
   } catch (error) {
     signal?.throwIfAborted();
+    if (timeout.aborted) return `no answer within ${ENGINE_MS / 1000} s`;
     return (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'not installed' : firstLine(error);
+  } finally {
+    clearTimeout(notice);
   }
   log(`a Docker engine answers; pulling ${IMAGE}`);
   const failure = await pullImage(options);

@@ -51,6 +51,28 @@ describe('pulling the image', () => {
 });
 
 describe('looking for Docker', () => {
+  /** Looks with a docker command whose engine does this before it lists the image. */
+  async function lookAt(waking: string) {
+    const folder = mkdtempSync(join(tmpdir(), 'docker-'));
+    const script = `#!/bin/sh\nif [ "$1" = context ]; then echo unix:///docker.sock; else ${waking}; echo 0a1b; fi\n`;
+    writeFileSync(join(folder, 'docker'), script, { mode: 0o755 });
+    const lines: string[] = [];
+    const refusal = await whyNoContainer({
+      env: { PATH: `${folder}:${process.env.PATH}` },
+      log: (line) => lines.push(line),
+    });
+    rmSync(folder, { recursive: true });
+    return { refusal, lines };
+  }
+
+  it('waits for an engine that wakes, but not for ever, and says that it waits', async () => {
+    const lines = ['waiting up to 15 s for Docker to answer'];
+    expect(await Promise.all([lookAt('sleep 4'), lookAt('exec sleep 60')])).toEqual([
+      { refusal: undefined, lines },
+      { refusal: 'no answer within 15 s', lines },
+    ]);
+  });
+
   it('says that there is none where the command is missing', async () => {
     const refusal = whyNoContainer({ env: { PATH: '/nonexistent' }, log: () => undefined });
     await expect(refusal).resolves.toBe('not installed');
