@@ -24,6 +24,9 @@ x-published-on: &published-on ${BIND_ADDRESS:-127.0.0.1}
 # DNS server, which can take 10 s. A bare host name in AMQP_URL needs that server, so AMQP_URL turns this into an unknown option.
 x-dns: &dns ['n${AMQP_URL:+o-}dots:0']
 
+# Ubuntu's snap of Docker starts no container with this option, and needs NO_NEW_PRIVILEGES=false.
+x-security: &security ['no-new-privileges:${NO_NEW_PRIVILEGES:-true}']
+
 x-broker: &broker
   image: ${RLOG_BROKER_IMAGE:-replicated-log-rabbitmq:local}
   pull_policy: never
@@ -43,7 +46,7 @@ x-broker: &broker
   # Publishers are blocked at 40 % of it (rabbitmq.conf), long before the kernel would step in.
   mem_limit: ${BROKER_MEMORY_MIB:-1024}m
   pids_limit: 1024
-  security_opt: [no-new-privileges:true]
+  security_opt: *security
   networks: [log]
   dns_opt: *dns
   healthcheck: &broker-health
@@ -74,7 +77,7 @@ x-node: &node
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
-  security_opt: [no-new-privileges:true]
+  security_opt: *security
   networks: [log]
   dns_opt: *dns
   healthcheck: &node-health
@@ -354,7 +357,7 @@ services:
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]
-    security_opt: [no-new-privileges:true]
+    security_opt: *security
     networks: [log]
     # Prometheus has no login, and shows everybody what it has read with the token. So it does not follow BIND_ADDRESS.
     ports: ['${PROMETHEUS_BIND_ADDRESS:-127.0.0.1}:${PROMETHEUS_PORT:-9090}:9090']
@@ -382,7 +385,7 @@ services:
         exec /run.sh
     restart: unless-stopped
     cap_drop: [ALL]
-    security_opt: [no-new-privileges:true]
+    security_opt: *security
     networks: [log]
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${GRAFANA_PORT:-3000}:3000']
     volumes:

@@ -144,6 +144,17 @@ describe('docker compose up', () => {
     }
   });
 
+  it('forbids new privileges in every container, unless NO_NEW_PRIVILEGES=false', async () => {
+    const optionsWith = async (env) => {
+      const { services } = JSON.parse(await project.compose(['--profile', '*', 'config', '--format', 'json'], env));
+      return [...new Set(Object.values(services).map(({ security_opt }) => String(security_opt)))];
+    };
+    expect(await optionsWith({})).toEqual(['no-new-privileges:true']);
+    expect(await optionsWith({ NO_NEW_PRIVILEGES: 'false' })).toEqual(['no-new-privileges:false']);
+    const status = ['run', '--rm', '--no-deps', 'master', 'grep', 'NoNewPrivs', '/proc/self/status'];
+    expect(await project.compose(status, { NO_NEW_PRIVILEGES: 'false' })).toBe('NoNewPrivs:\t0');
+  });
+
   it('still logs the errors of the broker', async () => {
     const connect = `require('amqplib').connect(process.env.AMQP_URL.split(',')[0])`;
     const check = `.then((c) => c.createChannel()).then((c) => c.on('error', () => process.exit()).checkExchange('rlog.absent'))`;
