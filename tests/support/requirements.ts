@@ -16,6 +16,7 @@ function canAttachLoopDevice(): boolean {
 
 const IS_AVAILABLE = {
   'POSIX signals': () => process.platform !== 'win32',
+  "Linux's /proc": () => process.platform === 'linux',
   'fsync of folders': () => process.platform !== 'win32',
   'bash, curl and the script of util-linux': () =>
     spawnSync('script', ['-qec', 'bash -c "curl --version"', '/dev/null'], { stdio: 'ignore' }).status === 0,
