@@ -1,5 +1,6 @@
 /** Starts a master process. With PROMOTABLE=true, it starts a node that can also act as a secondary. */
 
+import './survive-hangup';
 import { masterValues } from '#master/config';
 import { MASTER } from '#master/role';
 import { openNode } from '#node/opening';

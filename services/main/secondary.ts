@@ -1,5 +1,6 @@
 /** Starts a secondary process. With PROMOTABLE=true, it starts a node that can also be elected master. */
 
+import './survive-hangup';
 import { openNode } from '#node/opening';
 import { printConfigIfAsked } from '#process/config/shown';
 import { reloadFiles } from '#process/file-watch';

@@ -1,5 +1,8 @@
 /** How the processes start, stop and start again: as a user sees it, from outside. */
+import { spawnSync } from 'node:child_process';
 import { createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { ROOT } from '#tools/build';
 import { eventually } from '../support/eventually';
 import { onCluster, type RealCluster } from '../support/real/cluster';
 import type { RealProcess } from '../support/real/process';
@@ -132,6 +135,24 @@ describe('all processes', () => {
       expect(await secondary.stop()).toEqual({ code: 0, signal: null });
     }),
   );
+});
+
+describe.each(['master', 'secondary'])('a %s', (role) => {
+  it('survives a SIGHUP while it loads its first package', () => {
+    const program = `
+      const Module = require('node:module');
+      const { require: load } = Module.prototype;
+      Module.prototype.require = function (name) {
+        if (name.endsWith('main.js')) return load.call(this, name);
+        Module.prototype.require = load;
+        process.kill(process.pid, 'SIGHUP');
+        return load.call(this, name);
+      };
+      process.argv = ['node', 'main.js', '--print-config'];
+      require(${JSON.stringify(join(ROOT, 'dist/services', role, 'main.js'))});`;
+    const ended = spawnSync(process.execPath, ['-e', program], { env: { NODE_ID: 'early' }, encoding: 'utf8' });
+    expect(ended).toMatchObject({ status: 0, signal: null, stdout: expect.stringContaining('"early"') });
+  });
 });
 
 describe('wrong settings', () => {
