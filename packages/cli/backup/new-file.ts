@@ -4,7 +4,7 @@
  * SIGINT, SIGTERM or SIGHUP ends the process.
  */
 import { randomBytes } from 'node:crypto';
-import { type FileHandle, open, readlink, realpath, rename, stat } from 'node:fs/promises';
+import { type FileHandle, open, readlink, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { RlogError } from '#client/errors';
 import { FileError } from '#process/file-error';
@@ -43,7 +43,7 @@ export async function writeNewFile<Result>(
     const result = await write({ path: temporaryPath, file });
     await file.sync();
     if (!wanted.overwrite) await reserveName(path);
-    await rename(temporaryPath, path).catch((error: unknown) => {
+    await nodeFileSystem.rename(temporaryPath, path).catch((error: unknown) => {
       throw new FileError(path, error);
     });
     await nodeFileSystem.syncDirectory(dirname(path));

@@ -237,16 +237,16 @@ export const nodeFileSystem: FileSystem = {
 
   readAll: (path) => fs.promises.readFile(path).catch(nullIfMissing),
 
-  rename: (from, to) => retryWhileInUse(() => fs.promises.rename(from, to)),
+  async rename(from, to) {
+    await retryWhileInUse(() => fs.promises.rename(from, to));
+    if (process.platform === 'win32') await syncRenamed(to);
+  },
 
   remove: (path) => retryWhileInUse(() => fs.promises.unlink(path)),
 
   removeDirectory: (path) => retryWhileInUse(() => fs.promises.rmdir(path)),
 
-  /**
-   * Opens nothing on Windows. A folder cannot be opened there, and needs no sync because NTFS journals
-   * renames.
-   */
+  /** Opens nothing on Windows, where a folder cannot be synced. `rename` syncs the renamed file instead. */
   async openDirectory(path) {
     if (process.platform === 'win32') return NO_DIRECTORY;
     try {
@@ -259,6 +259,19 @@ export const nodeFileSystem: FileSystem = {
 
   syncDirectory: (path) => withFile(nodeFileSystem.openDirectory(path), (directory) => directory.sync()),
 };
+
+/**
+ * Makes a rename durable on Windows. NTFS journals a rename, but writes its journal later. A sync of the
+ * renamed file forces that write, as in PostgreSQL's `durable_rename`. Without it, a power loss could bring
+ * back the former vote of a node, which could then vote twice.
+ */
+async function syncRenamed(path: string): Promise<void> {
+  if ((await fs.promises.stat(path)).isDirectory()) return;
+  await withFile(
+    retryWhileInUse(() => fs.promises.open(path, 'r+')),
+    (file) => file.sync(),
+  );
+}
 
 async function retryWhileInUse<T>(operation: () => Promise<T>): Promise<T> {
   for (const pauseMs of process.platform === 'win32' ? IN_USE_PAUSES_MS : []) {

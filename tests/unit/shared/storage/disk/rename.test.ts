@@ -1,7 +1,7 @@
 /** Windows refuses to replace a file that is open. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 
 const { platform } = process;
@@ -50,4 +50,28 @@ test.each([
   const attempts = jest.spyOn(fs.promises, call).mockRejectedValueOnce(busy).mockResolvedValueOnce();
   await nodeFileSystem[operation]('old');
   expect(attempts).toHaveBeenCalledTimes(2);
+});
+
+test.each([
+  ['win32', ['vote']],
+  ['linux', []],
+])('on %s a rename syncs these files under their new name: %j', async (system: string, expected: string[]) => {
+  const directory = fs.mkdtempSync(join(tmpdir(), 'rlog-rename-'));
+  try {
+    fs.writeFileSync(join(directory, 'vote.new'), '');
+    fs.mkdirSync(join(directory, 'folder.new'));
+    Object.defineProperty(process, 'platform', { value: system });
+    const synced = [];
+    const { open } = fs.promises;
+    jest
+      .spyOn(fs.promises, 'open')
+      .mockImplementation(async (path, flags) =>
+        Object.assign(await open(path, flags), { sync: async () => synced.push(basename(path)) }),
+      );
+    for (const name of ['vote', 'folder'])
+      await nodeFileSystem.rename(join(directory, `${name}.new`), join(directory, name));
+    expect(synced).toEqual(expected);
+  } finally {
+    fs.rmSync(directory, { recursive: true });
+  }
 });
