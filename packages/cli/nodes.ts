@@ -58,10 +58,35 @@ export async function findNodes(context: Context): Promise<readonly SeenNode[]> 
   const members = await Promise.all(
     unseen.map(({ id, httpUrl }) => (httpUrl === null ? withoutAddress(id) : fetchNamedNode(id, httpUrl, context))),
   );
-  const nodes = [...seen, ...members]
+  const nodes = [...seen, ...members.map((member) => ifOfLog(member, logOfMember(member.name, seen)))]
     .map((node) => (node.health === null ? { ...node, name: nameOf(node, listed) } : node))
     .filter((node, at, all) => all.findIndex(({ name }) => name === node.name) === at);
   return withoutAliases(nodes, given);
+}
+
+/**
+ * Returns the node if it holds the expected log or none, and otherwise reports it without a health. Logs
+ * commonly share their node names and loopback addresses, so an advertised address may lead to a namesake in
+ * another log, on which no command may act.
+ * @param expected the id of the log, or null if it is unknown
+ */
+function ifOfLog(node: SeenNode, expected: string | null): SeenNode {
+  const { name, url, health } = node;
+  const log = logIn(health);
+  if (log === null || expected === null || log === expected) return node;
+  const trouble = `its address, ${url}, leads to the log ${log} instead of ${expected}: set PUBLIC_URL of ${name}, or name all nodes in --url`;
+  return { name, url, health: null, trouble };
+}
+
+/** Returns the log that the master says a member holds: its own, unless it lists the member as foreign. */
+function logOfMember(id: string, nodes: readonly SeenNode[]): string | null {
+  const health = listingMasterOf(nodes);
+  const foreign = (health?.foreign ?? []) as readonly { readonly id: string; readonly log: string | null }[];
+  return foreign.find((each) => each.id === id)?.log ?? logIn(health);
+}
+
+function logIn(health: Health | null): string | null {
+  return typeof health?.log === 'string' ? health.log : null;
 }
 
 /**
@@ -133,8 +158,11 @@ export function masterOf(nodes: readonly SeenNode[]): SeenNode | null {
  * used.
  */
 export function secondariesOf(nodes: readonly SeenNode[]): readonly KnownSecondary[] {
-  const { health } = masterOf(nodes) ?? nodes.find((node) => node.health?.role === 'master') ?? {};
-  return (health?.secondaries ?? []) as readonly KnownSecondary[];
+  return (listingMasterOf(nodes)?.secondaries ?? []) as readonly KnownSecondary[];
+}
+
+function listingMasterOf(nodes: readonly SeenNode[]): Health | null {
+  return (masterOf(nodes) ?? nodes.find((node) => node.health?.role === 'master'))?.health ?? null;
 }
 
 /** Returns the node at a given URL, or all the nodes that were met there if the URL is a load balancer. */
@@ -166,7 +194,7 @@ async function bypassBalancer(url: string, nodes: readonly SeenNode[], context: 
     nodes.map(async (node) => {
       const own = advertised.get(node.name) ?? url;
       const isShared = own === url || [...advertised].some(([id, other]) => id !== node.name && other === own);
-      const direct = isShared ? null : await fetchNamedNode(node.name, own, context);
+      const direct = isShared ? null : ifOfLog(await fetchNamedNode(node.name, own, context), logIn(node.health));
       return direct?.health ? direct : { ...node, isBalanced: true };
     }),
   );
@@ -175,13 +203,19 @@ async function bypassBalancer(url: string, nodes: readonly SeenNode[], context: 
 /** Fetches the health of each master that these nodes name and that is not among them. */
 async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Promise<readonly SeenNode[]> {
   const answering = nodes.filter(({ health }) => health !== null);
-  const masters = (await Promise.all(answering.map(({ url }) => masterNamedBy(url, context)))).flatMap(
-    (each) => each ?? [],
+  const named = await Promise.all(
+    answering.map(async ({ url, health }) => {
+      const master = await masterNamedBy(url, context);
+      return master === null ? [] : [[master.httpUrl, { name: master.node, log: logIn(health) }] as const];
+    }),
   );
-  const names = new Map(masters.map(({ node, httpUrl }) => [httpUrl, node]));
-  const others = [...names].filter(([url, name]) => !nodes.some((node) => isSameNode(node, name ?? url, url)));
+  const others = [...new Map(named.flat())].filter(
+    ([url, { name }]) => !nodes.some((node) => isSameNode(node, name ?? url, url)),
+  );
   return Promise.all(
-    others.map(([url, name]) => (name === null ? fetchNodeAt(url, context) : fetchNamedNode(name, url, context))),
+    others.map(async ([url, { name, log }]) =>
+      ifOfLog(await (name === null ? fetchNodeAt(url, context) : fetchNamedNode(name, url, context)), log),
+    ),
   );
 }
 

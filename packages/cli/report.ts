@@ -2,6 +2,7 @@
 
 import type { RlogClient } from '#client/client';
 import { RlogError } from '#client/errors';
+import { redirectTargetOf } from '#client/transport/address';
 import type { NodeReport } from '#node/state/report';
 import type { Context } from './command';
 import { isDenial } from './outcome';
@@ -59,7 +60,9 @@ async function redirectionAt(url: string, context: Context): Promise<string | nu
   const { headers, body } = await fetch(url + MASTER_ONLY, { ...request, redirect: 'manual' });
   await body?.cancel();
   const location = headers.get('Location');
-  return location?.endsWith(MASTER_ONLY) ? location.slice(0, -MASTER_ONLY.length) : headers.get('Rlog-Master');
+  return location?.endsWith(MASTER_ONLY)
+    ? redirectTargetOf(location.slice(0, -MASTER_ONLY.length)).address
+    : headers.get('Rlog-Master');
 }
 
 export function authorizationOf({ token }: Pick<Context, 'token'>): Record<string, string> {

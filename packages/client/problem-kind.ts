@@ -59,4 +59,5 @@ export type ProblemKind =
   | 'unsupported-media-type'
   | 'write-concern-timeout'
   | 'wrong-expected-seq'
-  | 'wrong-expected-version';
+  | 'wrong-expected-version'
+  | 'wrong-log';

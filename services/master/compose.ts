@@ -3,6 +3,7 @@
  * AMQP adapters use. Tests call `createMaster` too, so that they run the same wiring as the process.
  */
 
+import { redirectBaseOf } from '#http/expected-log';
 import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts, scrubOf } from '#node/state/node-facts';
@@ -52,7 +53,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     confirmRead: () => pending.ask<'readIndex'>((request) => ({ type: 'readIndex', request })),
     replication: (seq) => view.replication(seq),
     history: (seq) => history.of(seq),
-    leaderUrl: () => (view.phaseName === 'standby' ? (view.otherLeader?.httpUrl ?? null) : null),
+    leaderUrl: () => (view.phaseName === 'standby' ? redirectBaseOf(view.otherLeader) : null),
     leadingElsewhere: () => (view.phaseName === 'standby' ? view.otherLeader : null),
     nodes: () => view.nodes,
     whatIf: (lost) => view.whatIf(performance.now(), lost, broker.standbys.names),

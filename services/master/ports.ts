@@ -63,7 +63,7 @@ export interface MasterPort {
   /** Returns the timeline of the entry, or null if none is kept for it. */
   history(seq: number): Biography | null;
   health(): MasterHealth;
-  /** Returns only the URL from `leadingElsewhere`. */
+  /** Returns the base URL for redirects to the master of `leadingElsewhere` (`redirectBaseOf`), or null. */
   leaderUrl(): string | null;
   /**
    * Returns the id and URL of the master that leads while this one is a standby. Returns null if this master

@@ -3,6 +3,7 @@
  * This is separate from the entry point of the process, so that tests can assemble the same node.
  */
 
+import { redirectBaseOf } from '#http/expected-log';
 import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
@@ -133,7 +134,10 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     report: () => ({ ...reporter.read(), ...facts.read(view.outline.format) }),
     readiness: () => secondaryReadiness(view, broker.status().trouble, reportsLagging()),
     readings: async () => secondaryReadings({ view, broker: broker.status(), batches: driver.batches }),
-    masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
+    masterUrl: () => {
+      const leader = view.leaderAt(performance.now());
+      return redirectBaseOf(leader && { ...leader, checkedLog: view.checkedLog });
+    },
     leader: () => view.leaderAt(performance.now()),
     eligibility: () => view.eligibility,
     askForPreVotes: (onAnswer) => {

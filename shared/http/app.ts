@@ -3,6 +3,7 @@
  * all requests have in common:
  *
  * - A guard checks the bearer token, or else `Host` and `Origin`, before any handler runs.
+ * - A request that is meant for another log is refused (expected-log.ts).
  * - Every response has a request id, and has `Connection: close` while the server stops.
  * - Errors are answered with problem details (RFC 9457).
  * - Each request is logged at debug level. At info level that line would cost a fifth of the request rate.
@@ -26,6 +27,7 @@ import { basePathIn, enterBasePath, prefixLinkHeaders } from './base-path';
 import { tokenGuard } from './bearer-token';
 import { restOfBody } from './body/rest';
 import { originGuard } from './cross-origin';
+import { enterLogPrefix, type LogHolder, wrongLog } from './expected-log';
 import { GrantGuard } from './grants/guard';
 import { grantOf } from './grants/permit';
 import { RefusalLog } from './grants/refusal-log';
@@ -69,6 +71,8 @@ interface HttpAppOptions {
   readonly stopping: AbortSignal;
   /** Without these settings, the app needs no token, accepts any `Host` and uses the default limits. */
   readonly http?: HttpAdapterSettings;
+  /** The node whose log the app serves. Without it, requests are not checked for the log that they name. */
+  readonly node?: LogHolder;
   /** Without this function, no request is forwarded. */
   readonly forward?: Forward | undefined;
   /** Called for each request after its handler has finished, and before the app writes the response. */
@@ -181,6 +185,7 @@ export function setCommonHeaders(ctx: Context): void {
 async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<void> {
   const { logger, basePath } = adapter;
   if (basePath !== '') enterBasePath(ctx, basePath, adapter.router);
+  enterLogPrefix(ctx);
   ctx.res.setMaxListeners(LISTENERS_MAX);
   ctx.state.requestId = chooseRequestId(ctx);
   ctx.state.commonHeaders = adapter.headers.for(ctx);
@@ -200,9 +205,9 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
 }
 
 /** Answers a CORS preflight, or else refuses, forwards or routes the request. The result may be a promise. */
-function handle({ headers, guard, direct, forward }: HttpAdapter, ctx: Context, next: Next): unknown {
+function handle({ headers, guard, direct, forward, node }: HttpAdapter, ctx: Context, next: Next): unknown {
   if (headers.answerPreflight(ctx)) return undefined;
-  const refusal = guard(ctx);
+  const refusal = guard(ctx) ?? (node === undefined ? null : wrongLog(ctx, node));
   if (refusal !== null) return sendRefusal(ctx, refusal);
   const forwarded = forward?.(ctx);
   if (forwarded) {

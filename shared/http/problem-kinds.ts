@@ -428,6 +428,14 @@ export const PROBLEM_KINDS = {
     meaning: 'The log id of this node differs from that of its master, so their entries differ.',
     remedy: 'Read from another node, or name the log: ?log=<id>.',
   },
+  wrongLog: {
+    name: 'wrong-log',
+    status: 503,
+    title: 'The request has reached another log',
+    meaning: 'A node has redirected or forwarded the request, but the address of its master leads to another log.',
+    stored: SEE_STORED_FIELD,
+    remedy: 'Send the request to the master itself, or set PUBLIC_URL and PEER_URLS to addresses that reach the nodes.',
+  },
   staleNode: {
     name: 'stale-node',
     status: 503,

@@ -21,7 +21,7 @@ const EXPOSED =
   'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Filters, Rlog-Position, Rlog-Next, Rlog-Incomplete, Rlog-Version, Rlog-Stale, Rlog-Role, Rlog-Master, Rlog-Token, Location, Link, Retry-After, X-Request-Id, ETag';
 /** The request headers that a page of another origin may send, in addition to the CORS-safelisted headers. */
 const ALLOWED =
-  'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Holds, Rlog-Import, Rlog-Order, X-Request-Id, traceparent, tracestate';
+  'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Holds, Rlog-Import, Rlog-Log, Rlog-Order, X-Request-Id, traceparent, tracestate';
 const METHODS = 'GET, HEAD, POST, PUT, DELETE';
 /**
  * The time for which a browser may cache a preflight response, in seconds. Chromium allows no more than this.

@@ -229,7 +229,7 @@ describe('a request that is no append', () => {
         const answer = await cluster.node('secondary-1').post({ message: 'x', w: 1 });
         const problem = expectProblem(answer, { status: 307, type: 'not-master' });
         expect(problem).toMatchObject({ stored: false, master: master.url });
-        expect(answer.headers.location).toBe(`${master.url}/messages`);
+        expect(answer.headers.location).toBe(`${master.url}/in-log/${(await master.health()).log}/messages`);
       },
     ),
   );

@@ -25,7 +25,10 @@ it(
     expect(await jsonOf(master, '/health')).toMatchObject({ exposure: ALL_DONE, young: [], foreign: [] });
     expect((await master.entries('?linearizable=true')).length).toBe(1);
     const elsewhere = await cluster.node('secondary-1').get('/messages?linearizable=true');
-    expect([elsewhere.status, elsewhere.headers.location]).toEqual([307, `${master.url}/messages?linearizable=true`]);
+    expect([elsewhere.status, elsewhere.headers.location]).toEqual([
+      307,
+      `${master.url}/in-log/${(await master.health()).log}/messages?linearizable=true`,
+    ]);
 
     for (const id of cluster.secondaryIds) await cluster.node(id).setFaults({ paused: true });
     expect((await master.post({ message: 'on the master alone', w: 1 })).status).toBe(201);

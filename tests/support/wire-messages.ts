@@ -36,6 +36,7 @@ export const PLAIN_MESSAGES: readonly WireMessage[] = [
     commit: 3,
     removed: ['b'],
     httpUrl: '',
+    checksLog: true,
     checksum: 1,
   },
   { type: 'prevote', ...sender, node: 'a', round: 7 },

@@ -53,7 +53,7 @@ import {
   TimeoutError,
   UnreachableError,
 } from '../errors';
-import { urlOf } from './address';
+import { redirectTargetOf, urlOf } from './address';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Clock } from './clock';
@@ -131,6 +131,11 @@ export class Nodes {
    * every request.
    */
   private readonly usualMs = { prompt: 0, waiting: 0 };
+  /**
+   * The log that a redirect has named for each unlisted address. Every request there names that log, because the
+   * address may lead to another log from where this client runs. There is one entry for each master's address.
+   */
+  private readonly expectedLogs = new Map<string, string | undefined>();
 
   constructor(private readonly options: NodesOptions) {
     this.cluster = new Cluster(options.urls);
@@ -449,8 +454,10 @@ export class Nodes {
       if (this.token !== null && response.status < 400) this.token.wasAccepted ||= spec.path !== '/livez';
       if (!isRedirected) this.record(baseUrl, spec, response, askedAt);
       if (!isRedirected || next === null || this.wouldLeak(baseUrl, next)) return { baseUrl, response };
-      this.cluster.recordMaster(next, askedAt);
-      baseUrl = next;
+      const { address, log } = redirectTargetOf(next);
+      if (!this.options.urls.includes(address)) this.expectedLogs.set(address, log);
+      baseUrl = address;
+      this.cluster.recordMaster(baseUrl, askedAt);
       // A 401 may only mean that the browser has dropped the token. The loop then sends the request straight
       // to the target, with the token.
       if (isHidden && response.status !== 401) return { baseUrl, response };
@@ -519,8 +526,10 @@ export class Nodes {
     const { method = 'GET', path, body = null } = spec;
     const { token, fetch } = this.options;
     const { signal } = attempt;
+    const log = this.expectedLogs.get(baseUrl);
     const headers: Record<string, string> = {
       ...spec.headers,
+      ...(log !== undefined && { 'Rlog-Log': log }),
       ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }),
     };
     try {

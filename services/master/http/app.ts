@@ -9,6 +9,7 @@ import type { Logger } from 'pino';
 import { createHttpApp, type HttpAdapterSettings } from '#http/app';
 import { BodyBudget } from '#http/body/raw';
 import { waitingLimit } from '#http/concurrency-limit';
+import { ownLogId } from '#http/expected-log';
 import type { Operations } from '#http/openapi/operation';
 import { addDocumentRoutes } from '#http/pages/document-routes';
 import { addIndexRoute } from '#http/pages/index-route';
@@ -103,8 +104,21 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     const exposure = await master.exposure();
     ctx.body = exposure === null ? master.health() : { ...master.health(), exposure };
   });
-  const forward = forwardToMaster({ ...settings, leader: () => master.leadingElsewhere(), stopping });
-  return createHttpApp({ logger, router, stopping, http, forward, onResponse: (ctx) => metrics?.requests.count(ctx) });
+  const forward = forwardToMaster({
+    ...settings,
+    leader: () => master.leadingElsewhere(),
+    logId: () => ownLogId(master),
+    stopping,
+  });
+  return createHttpApp({
+    logger,
+    router,
+    stopping,
+    http,
+    node: master,
+    forward,
+    onResponse: (ctx) => metrics?.requests.count(ctx),
+  });
 }
 
 /** Loads the OpenAPI description on first use, because building its schemas would slow down the start. */

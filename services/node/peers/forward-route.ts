@@ -69,7 +69,9 @@ async function forward(ctx: Context, template: string, parts: ForwardParts): Pro
   const signal = waitSignal(ctx.res, stopping);
   const url = await find(node, ctx, parts, signal);
   if (url === null) return sendRefusal(ctx, unknownNode(node, directory));
-  const relayed = await relay(ctx, { ask, url: urlAt(url, path), signal });
+  // A read names no log, because the console also shows the entries of a member that holds a foreign log.
+  const log = ctx.method === 'GET' || ctx.method === 'HEAD' ? null : parts.report().log;
+  const relayed = await relay(ctx, { ask, url: urlAt(url, path), log, signal });
   if (!(relayed instanceof Unanswered)) return passOn(ctx, relayed, (link) => proxiedLinkOf(link, node, directory));
   const unreachable = { kind: PROBLEM_KINDS.nodeUnreachable, detail: `${node} does not answer: ${relayed.message}` };
   return sendUnanswered(ctx, relayed, stopping.aborted ? STOPPING : unreachable);

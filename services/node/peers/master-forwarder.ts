@@ -10,7 +10,7 @@ import type { Context } from 'koa';
 import type { Forward, HttpAdapterSettings } from '#http/app';
 import { basePathIn, withoutBasePath } from '#http/base-path';
 import { ConcurrencyLimit } from '#http/concurrency-limit';
-import { isOutOfReach } from '#http/not-master';
+import { FORWARDED_HEADER, isOutOfReach } from '#http/not-master';
 import { onClose } from '#http/on-close';
 import { isAppend, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { MAYBE_STORED_BEFORE, sendRefusal } from '#http/refusal';
@@ -18,7 +18,7 @@ import { CLIENT_LIMITS } from '#process/node-settings';
 import { type AskNode, askNodesWith, Unanswered, urlAt } from './ask-node';
 import { masterRouteOf } from './master-only';
 import { type Loss, MasterWatch } from './master-watch';
-import { FORWARDED_HEADER, passOn, type Relayed, relay, sendUnanswered, takeSlot } from './relay';
+import { passOn, type Relayed, relay, sendUnanswered, takeSlot } from './relay';
 
 /** A master, as it announces itself. */
 export interface Leader {
@@ -29,6 +29,8 @@ export interface Leader {
 interface ForwarderParts {
   /** Returns the master, or null if this node leads or hears no master. */
   readonly leader: () => Leader | null;
+  /** Returns the id of this node's log, or null if the node is blank. */
+  readonly logId: () => string | null;
   /** Aborts when this node stops, or changes its role. */
   readonly stopping: AbortSignal;
   readonly http: HttpAdapterSettings;
@@ -94,7 +96,7 @@ class MasterForwarder {
     const signal = signalOf(ctx, target.watch);
     // The URL parser treats a backslash as a slash, so `..` after a backslash would lead to another path.
     const url = urlAt(target.url, ctx.path.replaceAll('\\', '%5C') + ctx.search);
-    const relayed = await relay(ctx, { ask: this.ask, url, signal });
+    const relayed = await relay(ctx, { ask: this.ask, url, log: this.parts.logId(), signal });
     if (relayed instanceof Unanswered) return sendUnanswered(ctx, relayed, this.problemOf(target, relayed, signal));
     if (relayed.response.statusCode === 307) return sendProblem(ctx, notLeading(ctx, target, relayed));
     ctx.set('Rlog-Master', target.httpUrl);

@@ -8,14 +8,13 @@ import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { hasBody } from '#http/body/rest';
 import type { ConcurrencyLimit } from '#http/concurrency-limit';
+import { LOG_HEADER } from '#http/expected-log';
+import { FORWARDED_HEADER } from '#http/not-master';
 import { onClose } from '#http/on-close';
 import { isAppend, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
 import { respondWithText } from '#http/text-response';
 import { type AskNode, Unanswered } from './ask-node';
-
-/** Marks a request that a node has passed on. */
-export const FORWARDED_HEADER = 'rlog-forwarded';
 
 /** These request headers are passed on to the other node. */
 const REQUEST_HEADERS =
@@ -46,6 +45,8 @@ export interface Relayed {
 interface Target {
   readonly ask: AskNode;
   readonly url: string;
+  /** The id of the log that the other node must hold, or null if any log will do. */
+  readonly log: string | null;
   /** Ends the request, and aborts a response that has begun. */
   readonly signal: AbortSignal;
 }
@@ -65,10 +66,10 @@ export function takeSlot({ res }: Context, concurrency: ConcurrencyLimit): Probl
 }
 
 /** Sends the request, whose body must be unread. */
-export async function relay(ctx: Context, { ask, url, signal }: Target): Promise<Relayed | Unanswered> {
+export async function relay(ctx: Context, { ask, url, log, signal }: Target): Promise<Relayed | Unanswered> {
   const { method, req } = ctx;
   const body = method !== 'GET' && method !== 'HEAD' && hasBody(req) ? req : undefined;
-  const headers = { ...headersOf(ctx), ...(body && framingOf(body)) };
+  const headers = { ...headersOf(ctx), ...(log !== null && { [LOG_HEADER]: log }), ...(body && framingOf(body)) };
   try {
     const response = await ask(url, { method, headers, body, signal });
     // An abort discards the buffered part of the response. Without an error, the response could then end

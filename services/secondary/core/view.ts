@@ -149,6 +149,11 @@ export class SecondaryView {
     return this.parts.master.httpUrl;
   }
 
+  /** The master's log, if the master refuses HTTP requests that are meant for another log. */
+  get checkedLog(): Identity | undefined {
+    return this.parts.master.checkedLog;
+  }
+
   /**
    * Returns the master if it has announced itself within the last few heartbeat intervals, and otherwise
    * null.

@@ -7,6 +7,7 @@ import type Koa from 'koa';
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
 import { createHttpApp, type HttpAdapterSettings } from '#http/app';
+import { ownLogId } from '#http/expected-log';
 import type { Operations } from '#http/openapi/operation';
 import { addDocumentRoutes } from '#http/pages/document-routes';
 import { addIndexRoute } from '#http/pages/index-route';
@@ -61,8 +62,21 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   });
   if (faultInjection) addFaultRoutes(router, secondary, { bytesMax: http.bodyBytesMax, stalledMs });
   addMasterRoutes(router, secondary);
-  const forward = forwardToMaster({ ...settings, leader: () => secondary.leader(), stopping });
-  return createHttpApp({ logger, router, stopping, http, forward, onResponse: (ctx) => metrics?.requests.count(ctx) });
+  const forward = forwardToMaster({
+    ...settings,
+    leader: () => secondary.leader(),
+    logId: () => ownLogId(secondary),
+    stopping,
+  });
+  return createHttpApp({
+    logger,
+    router,
+    stopping,
+    http,
+    node: secondary,
+    forward,
+    onResponse: (ctx) => metrics?.requests.count(ctx),
+  });
 }
 
 /** Loads the OpenAPI description on first use, because building its schemas would slow down the start. */

@@ -22,7 +22,7 @@ export interface SecondaryPort {
    * learner. It is not ready while it is lagging (lag-watch.ts).
    */
   readiness(): { readonly ready: true } | { readonly ready: false; readonly reason: string };
-  /** Returns the master's HTTP address, or null if no master was heard recently. */
+  /** Returns the base URL for redirects (`redirectBaseOf`), or null if no master was heard recently. */
   masterUrl(): string | null;
   /**
    * Returns the master's id and address from its last announcement, or null if no master was heard recently.

@@ -89,6 +89,7 @@ const EXTRA_FIELDS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawSha
   shuttingDown: { ...REFUSED, ...UNRESOLVED, ...POSITION },
   writeConcernTimeout: UNRESOLVED,
   foreignLog: { log: z.string(), lastSeq: WHOLE },
+  wrongLog: { log: z.string().nullable(), expectedLog: z.string() },
   otherHistory: { seq: WHOLE.optional().describe('Seq of the position that the log does not hold.') },
   staleNode: { stale: z.string().describe('The reason, as in Rlog-Stale.') },
   notYetVisible: { ...POSITION, stale: z.string().optional().describe('As in Rlog-Stale, if the node is stale.') },

@@ -230,6 +230,8 @@ export const wireSchemas = {
     /** The nodes that an operator has removed. They learn of their removal from this field. */
     removed: z.array(node).max(REMOVED_MAX),
     httpUrl,
+    /** Present if the master serves the paths below `/in-log/ID` (shared/http/expected-log.ts). */
+    checksLog: z.literal(true).optional(),
     /** Running CRC-32 of the records' bytes up to `headIndex`, where it is known. */
     checksum: uint.optional(),
     /**

@@ -56,7 +56,10 @@ async function expectStandby(node: RealNode, holder: RealNode): Promise<void> {
   expect(refused.headers['retry-after']).toBeDefined();
   expect([200, 503]).toContain((await node.get('/messages')).status);
   const sent = await node.get('/messages?linearizable=true');
-  expect([sent.status, sent.headers.location]).toEqual([307, `${holder.url}/messages?linearizable=true`]);
+  expect([sent.status, sent.headers.location]).toEqual([
+    307,
+    `${holder.url}/in-log/${(await holder.health()).log}/messages?linearizable=true`,
+  ]);
   expect((await node.get('/readyz')).status).toBe(503);
 }
 

@@ -30,7 +30,7 @@ async function appendAnywhere(nodes: readonly RealNode[], message: string): Prom
 }
 
 function follow(nodes: readonly RealNode[], location: string, message: string) {
-  const master = nodes.find(({ url }) => location === `${url}/messages`);
+  const master = nodes.find(({ url }) => location.startsWith(`${url}/in-log/`));
   if (master === undefined) throw new Error(`nobody listens at ${location}`);
   return master.post({ message, id: `id-${message}` }, { withinMs: 2_000 });
 }
@@ -108,7 +108,7 @@ test(
     await appendAnywhere(cluster.nodes, 'second');
     const again = await master.ask({ method: 'POST', path: '/messages', headers, body: '{"message":"m"}' });
     expect(again.status).toBe(307);
-    expect(again.headers.location).toBe(`${cluster.node('secondary-2').url}/messages`);
+    expect(again.headers.location).toMatch(new RegExp(`^${cluster.node('secondary-2').url}/in-log/\\w+/messages$`));
     await cluster.agreed(2);
   }),
 );

@@ -153,6 +153,7 @@ export class Announcer {
       ...nodes,
       ...successor,
       httpUrl,
+      checksLog: true,
     } as const;
     const checksum = log.checksumAt(headIndex);
     return {

@@ -4,6 +4,7 @@
  * announcement after it connected. Readiness depends on that. The node still counts as having reached the
  * master if it falls behind later.
  */
+import type { Identity } from '#protocol/identity';
 import type { Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
 import type { MessageOf } from '#protocol/wire/messages';
@@ -15,6 +16,7 @@ interface Announcement {
   readonly headIndex: number;
   readonly commit: number;
   readonly httpUrl: string;
+  readonly checkedLog: Identity | undefined;
   readonly useReserve: boolean;
 }
 
@@ -75,6 +77,11 @@ export class MasterWatch {
     return this.last?.httpUrl ?? null;
   }
 
+  /** The master's log, if the master refuses HTTP requests that are meant for another log. */
+  get checkedLog(): Identity | undefined {
+    return this.last?.checkedLog;
+  }
+
   /** Whether the master needs this node to store entries although its disk is full. */
   get needsReserve(): boolean {
     return this.last?.useReserve === true;
@@ -119,7 +126,8 @@ export class MasterWatch {
   /** Records an announcement of the current epoch. */
   record(at: number, message: MessageOf<'announce'>): void {
     const { node, head, headIndex, commit, httpUrl, removed, learners, useReserve } = message;
-    this.last = { at, node, head, headIndex, commit, httpUrl, useReserve: useReserve === true };
+    const checkedLog = (message.checksLog && message.log) ?? undefined;
+    this.last = { at, node, head, headIndex, commit, httpUrl, checkedLog, useReserve: useReserve === true };
     this.leader = node;
     this.removed = removed;
     this.learners = learners ?? null;
