@@ -1,9 +1,9 @@
 # The image of the services: a node of the log is this image with a command and its environment.
 #
 #   docker build -t replicated-log:local .
-#   docker run -e AMQP_URL=… -v log:/data replicated-log:local                                            the master
-#   docker run -e AMQP_URL=… -e NODE_ID=secondary-1 -v log-1:/data replicated-log:local secondary         a secondary
-#   docker exec CONTAINER rlog members                                                                    the command line
+#   docker run -e AMQP_URL=… -e API_TOKEN=… -e SECONDARIES=secondary-1 -v log:/data replicated-log:local            the master
+#   docker run -e AMQP_URL=… -e API_TOKEN=… -e NODE_ID=secondary-1 -v log-1:/data replicated-log:local secondary    a secondary
+#   docker exec -e RLOG_TOKEN=… CONTAINER rlog members                                                              the command line
 #
 # Nothing but what runs is in it: no compiler, no development packages, no sources, no curl. There is no `# syntax` line, since
 # fetching another frontend would need a registry that the build otherwise does without. The file also needs no BuildKit, because

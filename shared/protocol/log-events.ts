@@ -108,6 +108,7 @@ export const LOG_EVENTS = {
   'node.admitted': 'this node is a member of the log again',
   'node.duplicate-id': 'another process runs under this node id',
   'node.foreign': 'a node holds another log',
+  'node.unlisted': 'a secondary is no member, and gets no entries: add it to SECONDARIES, or stop it',
   'node.foreign-master': 'the master has another log: this node does not follow it, and truncates nothing',
   'node.outdated': 'a node of an older release sends no log id: upgrade it, all nodes together',
   'node.ready': 'ready: caught up with the master',

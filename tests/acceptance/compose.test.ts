@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { PrefixWatch } from '../support/checks/prefix-watch';
 import { docker } from '../support/compose/docker-command';
 import { ComposeProject, onProject } from '../support/compose/project';
+import { TEST_IMAGES } from '../support/compose/test-images';
 import { eventually } from '../support/eventually';
 import { AppendLoad } from '../support/http/append-load';
 import type { HttpNode } from '../support/http/http-node';
@@ -141,6 +142,48 @@ describe('docker compose up', () => {
       expect(JSON.stringify(nodes)).not.toContain('leak');
     } finally {
       rmSync(folder, { recursive: true });
+    }
+  });
+
+  it('the docker run lines at the top of the Dockerfile replicate', async () => {
+    const dockerfile = readFileSync(join(__dirname, '../../Dockerfile'), 'utf8');
+    const [...runs] = dockerfile.matchAll(/^# {3}docker run (.*?)(?: {2}|$)/gm);
+    const values = { AMQP_URL: 'amqp://rlog:rlog@rabbitmq/rlog', API_TOKEN: 'secret' };
+    // The broker's user may also use this name. The label lets the runner find what a killed run has left.
+    const common = [
+      '--network',
+      project.network,
+      '-e',
+      'LOG_NAME=rlog-equal',
+      '--label',
+      `com.docker.compose.project=${project.name}`,
+    ];
+    const containers = [];
+    try {
+      for (const [, line] of runs) {
+        const filled = line
+          .replace(/(\w+)=…/g, (_, name) => `${name}=${values[name]}`)
+          .replace(/-v [\w-]+:/, '-v ')
+          .replace('replicated-log:local', TEST_IMAGES.RLOG_IMAGE);
+        containers.push(await docker(['run', '--detach', ...common, ...filled.split(' ')]));
+      }
+      const append = [
+        'exec',
+        '-e',
+        'RLOG_TOKEN=secret',
+        containers[0],
+        'rlog',
+        'append',
+        'm',
+        '--w',
+        'all',
+        '--retry',
+        '60s',
+        '--json',
+      ];
+      expect(JSON.parse(await docker(append)).acks).toEqual(['master', 'secondary-1']);
+    } finally {
+      await docker(['rm', '--force', '--volumes', ...containers]);
     }
   });
 

@@ -182,7 +182,7 @@ function* nodeWarnings(name: string, { warning }: Details, check: Check): Return
  * clocks.
  */
 function checkOf(warning: string): Check {
-  if (warning.startsWith('GRANTS_FILE')) return 'state';
+  if (warning.startsWith('GRANTS_FILE') || warning.startsWith('Unlisted nodes')) return 'state';
   return warning.includes('RETENTION_AGE') ? 'clock' : 'broker';
 }
 

@@ -86,6 +86,12 @@ export class ElectionView {
     return this.state.listening.foreigners.all(now);
   }
 
+  /** Returns the secondaries that report to this leader although it neither lists nor has removed them. */
+  unlisted(now: number): readonly string[] {
+    const { unlisted, membership } = this.state;
+    return this.raft.leader === null ? [] : unlisted.recent(now).filter((node) => membership.isUnlisted(node));
+  }
+
   /**
    * The voters that are up, or null if this node does not lead. A node that has come back with a new store
    * does not count.

@@ -2,6 +2,7 @@
  * Holds the state that a master keeps across its phases (standby, candidate and leader), and computes the
  * facts that depend on several parts of that state.
  */
+
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
@@ -18,6 +19,7 @@ import { Inboxes } from './leadership/inboxes';
 import { PendingIds } from './leadership/pending-ids';
 import { Membership } from './members/membership';
 import { Readmission } from './members/readmission';
+import { UnlistedNodes } from './members/unlisted-nodes';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { SizeLimit } from './size-limit';
 
@@ -34,6 +36,7 @@ export class MasterState {
   /** An operator's order to force the log, which is kept until it has taken effect. */
   readonly force = new ForceOrder();
   readonly membership: Membership;
+  readonly unlisted: UnlistedNodes;
   /**
    * The members' queues. They are kept here because a candidate learns them from the votes, before it leads.
    */
@@ -101,6 +104,7 @@ export class MasterState {
     this.listening = new Listening(unhealthyAfterMs);
     this.inboxes = new Inboxes(settings);
     this.membership = new Membership(settings, this.log.outline);
+    this.unlisted = new UnlistedNodes(unhealthyAfterMs);
     this.readmission = new Readmission(settings, this.broker, this.membership);
   }
 

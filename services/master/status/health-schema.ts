@@ -117,6 +117,11 @@ export const MASTER_HEALTH = z
     foreign: z
       .array(z.strictObject({ id: z.string(), log: z.string().nullable(), lastSeq: WHOLE }))
       .describe('Nodes that hold another log, members or not.'),
+    unlisted: z
+      .array(z.string())
+      .readonly()
+      .exactOptional()
+      .describe('Running secondaries that are no members and were not removed. They get no entries.'),
     outdated: z
       .array(z.string())
       .exactOptional()

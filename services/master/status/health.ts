@@ -26,6 +26,10 @@ const STANDBY_NEVER_LEADS =
 const OUTDATED =
   'outdated, and unable to follow a log of format 3. Install this release there (older releases can join only a log that was bootstrapped with LOG_FORMAT=2)';
 
+/** `rlog doctor` searches the warnings for this text. */
+const UNLISTED = 'Unlisted nodes get no entries';
+const UNLISTED_REMEDY = 'Add each with "rlog members add" or to SECONDARIES of the master, or stop it';
+
 interface HealthParts {
   readonly view: MasterView;
   readonly settings: MasterSettings;
@@ -72,6 +76,8 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const outdated = [...new Set([...parts.outdated, ...tooOldForFormat])];
   const warnings = [...warningsOf(view, settings), ...hindrances];
   if (tooOldForFormat.length > 0) warnings.push(`${tooOldForFormat.map(nodeLabel).join(', ')}: ${OUTDATED}`);
+  const unlisted = view.unlisted(now);
+  if (unlisted.length > 0) warnings.push(`${UNLISTED}: ${unlisted.join(', ')}. ${UNLISTED_REMEDY}`);
   const isHealthy =
     members.every((member) => member.status === 'Healthy') &&
     view.isConfigurationComplete &&
@@ -106,6 +112,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     ...(full.length > 0 ? { full } : {}),
     ...(unpurged.length > 0 ? { unpurged } : {}),
     ...(unsurvivable === null ? {} : { unsurvivable }),
+    ...(unlisted.length > 0 ? { unlisted } : {}),
     ...(outdated.length > 0 ? { outdated } : {}),
     ...(status === 'recovering' ? { waitingFor: view.waitingFor(now) } : {}),
     ...(status === 'standby' ? { holder: holder?.node ?? null, holderUrl: holder?.httpUrl ?? null } : {}),

@@ -258,6 +258,12 @@ export class Membership {
     return true;
   }
 
+  /** Returns whether the node is no member, was not removed, and will not become a member by itself. */
+  isUnlisted(node: string): boolean {
+    const isKnown = [this.members, this.wantedMembers, this.removed].some((nodes) => nodes.includes(node));
+    return !isKnown && !this.settings.openMembership && node !== this.settings.node;
+  }
+
   /**
    * Updates the wanted members for an operator's request to admit or remove a node.
    * @returns the answer if nothing changes, or null if a new configuration has to follow

@@ -40,14 +40,20 @@ export class ConfChanges {
     this.leadership.advance(step.out);
   }
 
-  /** Admits an unknown node that has sent a message, if OPEN_MEMBERSHIP allows that. */
+  /**
+   * Admits an unknown node that has sent a message, if OPEN_MEMBERSHIP allows that. Otherwise the node is
+   * reported to the operator.
+   */
   admitJoining(message: MemberMessage, step: Step): void {
+    const { membership, unlisted } = this.state;
+    if (membership.isUnlisted(message.node) && unlisted.record(step.now, message))
+      step.out.push(trace('warn', 'node.unlisted', { peer: message.node }));
     // Heartbeats count too, because a node sends no join if it already follows this epoch and its queue
     // exists.
     if (message.type !== 'join' && message.type !== 'heartbeat') return;
     // A node that is too old for the log's format would raise the quorum without ever counting towards it.
     if (message.knowsStreams !== true && this.state.log.outline.formatIndex !== null) return;
-    if (!this.state.membership.admit(message.node)) return;
+    if (!membership.admit(message.node)) return;
     step.out.push(trace('info', 'member.requested', { peer: message.node }));
     this.proceed(step);
   }
