@@ -5,9 +5,10 @@
 
 /**
  * Matches the placeholders of shells and Compose (`${X}`, `$X`), Kubernetes (`$(X)`), Helm and Jinja
- * (`{{X}}`), Windows (`%X%`) and manuals (`<X>`).
+ * (`{{X}}`), Windows (`%X%`) and manuals (`<X>`). They may be quoted, because `docker run --env-file` keeps
+ * quotes.
  */
-const PLACEHOLDER = /\$\{.+\}|\$\(.+\)|\{\{.+\}\}|^\$[A-Z_][A-Z0-9_]*$|^%[A-Z_][A-Z0-9_]*%$|^<.+>$/;
+const PLACEHOLDER = /\$\{.+\}|\$\(.+\)|\{\{.+\}\}|^["']?(\$[A-Z_][A-Z0-9_]*|%[A-Z_][A-Z0-9_]*%|<.+>)["']?$/;
 
 export const PLACEHOLDER_FAULT =
   'looks like an unfilled variable or placeholder, which anybody could guess: use a random text, as from "openssl rand -hex 32"';

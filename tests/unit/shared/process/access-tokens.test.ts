@@ -49,6 +49,11 @@ describe.each([`$\{SECRET}`, `x-$\{SECRET:-}`, '$SECRET', '$(SECRET)', '{{ .SECR
   },
 );
 
+// `docker run --env-file` keeps the quotes around a value.
+test.each(['"$SECRET"', "'$SECRET'", '"%SECRET%"', '"<SECRET>"'])('the quoted variable %s is refused', (API_TOKEN) => {
+  expect(faultsOf({ API_TOKEN })).toEqual([expect.stringMatching(/^API_TOKEN looks like an unfilled variable/)]);
+});
+
 test.each(['pa$$word', '$2b$10$abcDEF', 'a<b>c', '100%', '{"a":1}'])('%s is a token', (API_TOKEN) => {
   expect(read({ API_TOKEN })).toEqual([{ right: 'operate', token: API_TOKEN, file: null }]);
 });
