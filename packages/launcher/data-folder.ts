@@ -18,7 +18,9 @@ import { holdsStore } from './kept-log';
 const NODE_FOLDER = /^(?:master|secondary-\d+)$/;
 /** Matches the other names that the launcher creates in its folder. */
 const OWN_NAME = /^(?:broker|logs|control\.json|log-id(?:\.new)?)$/;
-/** Matches the launcher's lock, and the files that a folder can have although its user regards it as empty. */
+/**
+ * Matches the launcher's lock, and the files that a folder can have although its user regards it as empty.
+ */
 const NEGLIGIBLE = /^(?:lock|lost\+found|\.gitkeep|\.keep|\.DS_Store|Thumbs\.db|desktop\.ini)$/;
 /** The ignore patterns for a folder that also holds files of the user, which Git must go on seeing. */
 const OWN_PATTERNS = [IGNORE_FILE, 'broker', 'logs', 'control.json', 'log-id', 'lock', 'master', 'secondary-*'];

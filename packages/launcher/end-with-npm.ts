@@ -3,8 +3,8 @@
  *
  * npm runs a script through a shell. Some shells replace themselves with the script's program, which then
  * loses its parent when npm exits. Others, such as dash, stay in between. That shell exits at a SIGTERM
- * without passing it on, and keeps running if npm is killed. So the shell's parent is watched too, which needs
- * Linux's /proc. `exec node …` in package.json would remove the shell, but Windows has no `exec`.
+ * without passing it on, and keeps running if npm is killed. So the shell's parent is watched too, which
+ * needs Linux's /proc. `exec node …` in package.json would remove the shell, but Windows has no `exec`.
  *
  * No event reports the exit of a parent, so the pids are polled.
  */

@@ -26,7 +26,9 @@ export async function readIgnoreFile(dataDir: string): Promise<string> {
   return (await readFile(join(dataDir, IGNORE_FILE), 'utf8').catch(nullIfAbsent)) ?? '';
 }
 
-/** Returns null if a path does not exist, even because one of its folders is a file. Rethrows other errors. */
+/**
+ * Returns null if a path does not exist, even because one of its folders is a file. Rethrows other errors.
+ */
 export function nullIfAbsent(error: unknown): null {
   if (['ENOENT', 'ENOTDIR'].includes(systemErrorCode(error) ?? '')) return null;
   throw error;

@@ -12,11 +12,11 @@ import { reservePorts } from '#launcher/broker/ports';
  */
 const RANGE = { from: 10_100, to: 20_000 };
 /**
- * The distance between the first ports that two processes with consecutive pids try. It keeps them apart where
- * UDP, and so the reservation, is forbidden.
+ * The distance between the first ports that two processes with consecutive pids try. It keeps them apart
+ * where UDP, and so the reservation, is forbidden.
  *
- * Test workers have nearly consecutive pids. The step is about 0.382 of the range (the golden section), so its
- * multiples spread evenly over the range.
+ * Test workers have nearly consecutive pids. The step is about 0.382 of the range (the golden section), so
+ * its multiples spread evenly over the range.
  */
 const PORTS_PER_PID = 3_781;
 

@@ -13,8 +13,8 @@ import { PROBLEM_KINDS, type Problem } from './problem';
 import { ANY_ORIGIN } from './response-headers';
 
 /**
- * Matches the JSON and NDJSON types, which always need a preflight. Such a request passes whatever its origin,
- * because a proxy that rewrites `Host` makes the node's own console look foreign.
+ * Matches the JSON and NDJSON types, which always need a preflight. Such a request passes whatever its
+ * origin, because a proxy that rewrites `Host` makes the node's own console look foreign.
  */
 const NEEDS_PREFLIGHT = /^application\/[\w.+-]*json/i;
 

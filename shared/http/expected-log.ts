@@ -1,12 +1,12 @@
 /**
- * Keeps a request that one node has sent to another from reaching a different log. An address does not identify
- * a log: behind a tunnel, the master's `127.0.0.1:8000` may be the user's own cluster. The request therefore
- * names the log that it is meant for, and a node of any other log refuses it.
+ * Keeps a request that one node has sent to another from reaching a different log. An address does not
+ * identify a log: behind a tunnel, the master's `127.0.0.1:8000` may be the user's own cluster. The request
+ * therefore names the log that it is meant for, and a node of any other log refuses it.
  *
- * - A node that passes a request on sends the header `Rlog-Log`. So does the client library, at an address that
- *   it knows only from a redirect.
- * - A redirect can carry nothing but a URL, so it puts `/in-log/ID` before the path. A query parameter would not
- *   do, because the client of 0.9.0 follows only a `Location` that ends with its own path and query.
+ * - A node that passes a request on sends the header `Rlog-Log`. So does the client library, at an address
+ *   that it knows only from a redirect.
+ * - A redirect can carry nothing but a URL, so it puts `/in-log/ID` before the path. A query parameter would
+ *   not do, because the client of 0.9.0 follows only a `Location` that ends with its own path and query.
  */
 import type { Context } from 'koa';
 import { type Identity, logIdOf } from '#protocol/identity';
@@ -62,9 +62,9 @@ export function ownLogId(node: LogHolder): string | null {
 }
 
 /**
- * Returns the refusal of a request that is meant for another log, or null. A blank node refuses too, because it
- * may yet bootstrap another log. The status is 503, so that a client forgets the address and asks again: after
- * a restore, its nodes redirect it to the new log.
+ * Returns the refusal of a request that is meant for another log, or null. A blank node refuses too, because
+ * it may yet bootstrap another log. The status is 503, so that a client forgets the address and asks again:
+ * after a restore, its nodes redirect it to the new log.
  */
 export function wrongLog(ctx: Context, node: LogHolder): Problem | null {
   const expectedLog = (ctx.state.expectedLog as string | undefined) ?? ctx.req.headers[LOG_HEADER];

@@ -131,8 +131,8 @@ export function hostField(fallback: string): Field<string> {
 }
 
 /**
- * A comma-separated list of host names, which are returned as a browser sends them in `Host`. A name may begin
- * with a dot. A port is accepted and dropped. The default is an empty list.
+ * A comma-separated list of host names, which are returned as a browser sends them in `Host`. A name may
+ * begin with a dot. A port is accepted and dropped. The default is an empty list.
  */
 export function hostNamesField(): Field<readonly string[]> {
   return settingField<readonly string[]>((text) => {

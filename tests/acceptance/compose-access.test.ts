@@ -1,4 +1,7 @@
-/** Who gets in, with the monitoring profile: first on loopback, and then on all addresses with the same volumes. */
+/**
+ * Who gets in, with the monitoring profile: first on loopback, and then on all addresses with the same
+ * volumes.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * Two logs with the same node names. The master of the remote log advertises an address at which the local log
- * answers, as it does for a user behind a tunnel.
+ * Two logs with the same node names. The master of the remote log advertises an address at which the local
+ * log answers, as it does for a user behind a tunnel.
  */
 import { RlogClient } from '#client/client';
 import { eventually } from '../support/eventually';

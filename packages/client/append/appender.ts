@@ -86,8 +86,8 @@ export class Appender {
   private readonly name = `c_${randomName()}`;
   /**
    * The producer's name in `Rlog-Order`. With a token function, a request may follow a request of another
-   * grant, which a master can check only for a name that begins with `shared_`. Any grant could disturb such a
-   * producer, so its name must not appear in the ids.
+   * grant, which a master can check only for a name that begins with `shared_`. Any grant could disturb such
+   * a producer, so its name must not appear in the ids.
    */
   private readonly producer: string;
   private readonly gathering = new Gathering();

@@ -41,8 +41,8 @@ export function baseUrlsOf(urls: readonly string[]): readonly string[] {
 }
 
 /**
- * Splits the base URL of a redirect into the node's own address and the id of the log that the request is meant
- * for (shared/http/expected-log.ts). `log` is undefined if the redirect names none.
+ * Splits the base URL of a redirect into the node's own address and the id of the log that the request is
+ * meant for (shared/http/expected-log.ts). `log` is undefined if the redirect names none.
  */
 export function redirectTargetOf(baseUrl: string): { readonly address: string; readonly log: string | undefined } {
   const [, address = baseUrl, log] = /^(.+)\/in-log\/(\w+)$/.exec(baseUrl) ?? [];

@@ -132,8 +132,9 @@ export class Nodes {
    */
   private readonly usualMs = { prompt: 0, waiting: 0 };
   /**
-   * The log that a redirect has named for each unlisted address. Every request there names that log, because the
-   * address may lead to another log from where this client runs. There is one entry for each master's address.
+   * The log that a redirect has named for each unlisted address. Every request there names that log, because
+   * the address may lead to another log from where this client runs. There is one entry for each master's
+   * address.
    */
   private readonly expectedLogs = new Map<string, string | undefined>();
 

@@ -27,7 +27,9 @@ export class FirstStart {
     this.name = `unfinished-${storage.kind}`;
   }
 
-  /** Sets the mark if the broker has no data. Resolves with whether it has the data of an unfinished start. */
+  /**
+   * Sets the mark if the broker has no data. Resolves with whether it has the data of an unfinished start.
+   */
   async begin(): Promise<boolean> {
     const mark = join(this.directory, this.name);
     if (await this.storage.hasData()) return existsSync(mark);
@@ -40,7 +42,9 @@ export class FirstStart {
     return removeSmallFile(nodeFileSystem, { directory: this.directory, name: this.name });
   }
 
-  /** Removes the mark if the failed start has created nothing, so that it cannot apply to data from elsewhere. */
+  /**
+   * Removes the mark if the failed start has created nothing, so that it cannot apply to data from elsewhere.
+   */
   async fail(): Promise<void> {
     if (!(await this.storage.hasData())) await this.complete();
   }

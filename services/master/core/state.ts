@@ -2,7 +2,6 @@
  * Holds the state that a master keeps across its phases (standby, candidate and leader), and computes the
  * facts that depend on several parts of that state.
  */
-
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';

@@ -1,4 +1,6 @@
-/** The upgrade of a cluster of 0.9.0 that has tokens and grants, and listens on all addresses like the image. */
+/**
+ * The upgrade of a cluster of 0.9.0 that has tokens and grants, and listens on all addresses like the image.
+ */
 import { RlogClient } from '#client/client';
 import { all, messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';

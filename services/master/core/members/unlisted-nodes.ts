@@ -1,7 +1,7 @@
 /**
  * Remembers the secondaries that report to this master although they are no members. Such a node gets no
- * entries, and `w=all` does not wait for it. Its operator has probably forgotten SECONDARIES, and believes the
- * log to have more copies than it has.
+ * entries, and `w=all` does not wait for it. Its operator has probably forgotten SECONDARIES, and believes
+ * the log to have more copies than it has.
  */
 import type { MemberMessage } from '#protocol/wire/messages';
 

@@ -101,7 +101,9 @@ describe('the data of a server that does not come up', () => {
   });
   afterEach(() => rmSync(dataDir, { recursive: true }));
 
-  /** Runs a server that leaves a file with this name in its data, and exits. Returns the error and the files. */
+  /**
+   * Runs a server that leaves a file with this name in its data, and exits. Returns the error and the files.
+   */
   async function failWith(name: string) {
     const script = join(dataDir, 'server');
     writeFileSync(script, `#!/bin/sh\nmkdir -p "$RABBITMQ_MNESIA_BASE" && touch "$RABBITMQ_MNESIA_BASE/${name}"\n`, {
