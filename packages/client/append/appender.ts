@@ -40,7 +40,7 @@ import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
 import { isDenial, mayDifferOnRetry } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
-import { CallToken } from './call-token';
+import { CallToken, TokenChanges } from './call-token';
 import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
 import { Gathering } from './gathering';
 import { deriveToken, Holds, holdsHeader, type ParsedToken, parseToken } from './holds';
@@ -90,6 +90,7 @@ export class Appender {
    * a producer, so its name must not appear in the ids.
    */
   private readonly producer: string;
+  private readonly tokenChanges = new TokenChanges();
   private readonly gathering = new Gathering();
   /** The calls that wait to be sent, in call order. */
   private queue: PendingAppend[] = [];
@@ -240,7 +241,7 @@ export class Appender {
       this.wake();
     };
     call.watch(resume);
-    if (this.nodes.hasTokenFunction) append.token = new CallToken(this.nodes, append, resume);
+    if (this.nodes.hasTokenFunction) append.token = new CallToken(this.nodes, this.tokenChanges, append, resume);
     // A pending timer runs `advance` anyway. But if requests may overlap early, this call may fill the next
     // request, which can then leave before the timer fires.
     if (this.timer === undefined || this.isEager) this.wake();
@@ -538,6 +539,8 @@ export class Appender {
     const pauseMs = append.call.pauseAfter(error);
     const now = this.nodes.clock.now();
     if (pauseMs === null) return this.fail(append, error);
+    // A pause for the rotation of one user's token would hold up the calls of all the other users.
+    if (pauseMs > 0 && isDenial(error) && append.token?.isOneOfSeveral) return this.fail(append, error);
     append.token?.renew();
     // A node's timeout that came before this call's deadline is no reason to delay the other calls.
     if (error instanceof TimeoutError) return;

@@ -98,12 +98,33 @@ test("a retry has its own caller's current token", async () => {
 
 test.each([
   ['is refused', () => 'wrong', 401],
+  ['is empty', () => '', 401],
   ['cannot be fetched', () => Promise.reject(new Error('sealed')), 'the token function failed: sealed'],
 ])('a token that %s fails only the calls of its user', async (_, ofAnn, failure) => {
   const { append } = await start({ token: () => (user.getStore() === 'ann' ? ofAnn() : 'bob-token'), retryMs: 300 });
   const calls = ['ann', 'bob', 'ann', 'bob'].map((name, at) => append(name, `${at}`));
   expect(await outcomesOf(calls)).toEqual([failure, 'ok', failure, 'ok']);
   expect(await stored()).toEqual(['bob 1', 'bob 3']);
+});
+
+test("a refused token is not retried for seconds while another user's call waits", async () => {
+  const { append, sent } = await start({ token: () => (user.getStore() === 'ann' ? 'revoked' : 'bob-token') });
+  expect(await outcomesOf([append('ann', '1'), append('bob', '2')])).toEqual([401, 'ok']);
+  expect(sent.filter((request) => request.startsWith('revoked'))).toHaveLength(5);
+});
+
+test("one user's refused token is still retried if a later call has its successor first", async () => {
+  let current = 'ann-old';
+  const later = [];
+  const onSent = () => {
+    if (sent.length !== 7) return;
+    current = 'ann-token';
+    later.push(append('ann', '2'));
+  };
+  const { append, sent } = await start({ token: () => current, onSent });
+  await append('ann', '1');
+  await Promise.all(later);
+  expect(await stored()).toEqual(['ann 1', 'ann 2']);
 });
 
 test('a function that hangs holds the later calls only until its own call ends', async () => {
