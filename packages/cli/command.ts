@@ -174,10 +174,10 @@ async function contextOf(
   values: NodeValues & { readonly '--retry': number | null },
   local: Local & Pick<Context, 'args'>,
 ): Promise<Context> {
-  const { urls, token, names } = await targetOf(values, local.host.environment);
+  const retryMs = values['--retry'] ?? RETRY_MS;
+  const { urls, token, names } = await targetOf(values, local.host.environment, retryMs);
   const connect = (nodes: readonly string[], retryMs: number) =>
     new RlogClient({ urls: nodes, retryMs, ...(token !== null && { token }) });
-  const retryMs = values['--retry'] ?? RETRY_MS;
   const bulkRetryMs = values['--retry'] ?? BULK_RETRY_MS;
   return { ...local, urls, token, names, connect, retryMs, bulkRetryMs, log: connect(urls, retryMs) };
 }

@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { copyOf, RefusedError, RlogError, refusalOf, UnreachableError } from '#client/errors';
 import { quoted } from '#launcher/broker/command';
 import { hasHadLauncher } from '#launcher/folder-traces';
@@ -23,6 +24,8 @@ const ANSWER_MS_MAX = 20_000;
  * frozen launcher should not hold up the command.
  */
 const ADDRESSES_MS_MAX = 2_000;
+/** The interval at which a launcher that may be starting is looked for. */
+const POLL_MS = 100;
 
 export interface LaunchedNode {
   readonly id: string;
@@ -86,10 +89,24 @@ export class LauncherClient {
 
 /**
  * Returns the nodes of the local cluster, or null if the data folder is not that of a cluster.
+ * @param retryMs the longest wait for a cluster that is starting, whose launcher answers only after RabbitMQ
  * @throws RlogError if the folder's cluster is not running, or if that cannot be known. A default address
  * might lead to somebody else's log.
  */
-export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonly LaunchedNode[] | null> {
+export async function launchedNodes(
+  environment: Environment,
+  retryMs: number,
+): Promise<readonly LaunchedNode[] | null> {
+  for (const deadline = performance.now() + retryMs; ; await delay(POLL_MS)) {
+    try {
+      return await askLauncher(environment);
+    } catch (error) {
+      if (!(error instanceof UnreachableError) || performance.now() >= deadline) throw error;
+    }
+  }
+}
+
+async function askLauncher({ RLOG_DATA }: Environment): Promise<readonly LaunchedNode[] | null> {
   const dataDir = RLOG_DATA || DATA_DIR;
   try {
     const launcher = await LauncherClient.find(dataDir).catch(async (error: unknown) => {
@@ -102,7 +119,7 @@ export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonl
     if (!(cause instanceof RlogError)) throw cause;
     const otherLog = 'or name another log with --url';
     if (!(cause instanceof UnreachableError)) throw copyOf(cause, `${cause.message}, ${otherLog}`);
-    const text = `the cluster with the data folder ${dataDir} is not running: start it with ${upCommand(dataDir)}, ${otherLog}`;
+    const text = `the cluster with the data folder ${dataDir} is not running: start it with ${upCommand(dataDir)}, raise --retry if it is starting, ${otherLog}`;
     throw new UnreachableError(text, false, { cause });
   }
 }

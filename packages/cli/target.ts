@@ -81,10 +81,11 @@ const NO_NAMES: Target['names'] = new Map();
 
 /**
  * Returns the nodes and the token that the options and the environment select.
+ * @param retryMs the longest wait for a local cluster that is starting
  * @throws WrongUse if the options conflict, or the context or the token cannot be read
  * @throws RlogError if the local cluster is meant, but its launcher cannot be asked
  */
-export async function targetOf(values: NodeValues, environment: Environment): Promise<Target> {
+export async function targetOf(values: NodeValues, environment: Environment, retryMs: number): Promise<Target> {
   const { '--url': urls, '--token': token, '--token-file': file, '--context': name, '--data': folder = null } = values;
   const given = file === null ? token : followToken(file);
   const sources = (['--context', '--url', '--data'] as const).filter((source) => values[source] != null);
@@ -92,7 +93,7 @@ export async function targetOf(values: NodeValues, environment: Environment): Pr
   if (urls !== null) return { urls, token: given, names: NO_NAMES };
   if (folder !== null) return localTarget(await (await LauncherClient.find(folder)).nodes(), given);
   const context = await contextNamed(name, environment);
-  if (context === null) return localTarget(await launchedNodes(environment), given);
+  if (context === null) return localTarget(await launchedNodes(environment, retryMs), given);
   if (context.urls.map(urlOf).includes(null)) throw new WrongUse(`the addresses of the context ${NO_CREDENTIALS}`);
   const { tokenFile } = context;
   const chosen = given ?? (tokenFile === undefined ? (context.token ?? null) : followToken(tokenFile));

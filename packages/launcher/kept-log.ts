@@ -26,7 +26,7 @@ import { writeBeginPermission } from '#storage/write-begin-permission';
 import { LaunchError } from './broker/launch-error';
 import { RLOG } from './commands';
 
-const LOG_ID_FILE = 'log-id';
+export const LOG_ID_FILE = 'log-id';
 
 /**
  * Prepares the folders for a start: adopts a restored log, or permits the master to bootstrap if there is no

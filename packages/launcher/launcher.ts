@@ -18,7 +18,7 @@ import { retry } from './broker/retry';
 import { rlogFor, START, shownPath } from './commands';
 import { Control } from './control';
 import { resumeLeftovers } from './control-file';
-import { claimDataFolder } from './data-folder';
+import { hideFromGit, requireOwnFolder } from './data-folder';
 import { type GreetedNode, type GreetingFacts, renderGreeting } from './greeting';
 import { findLogId, keepLogId, prepareLog } from './kept-log';
 import type { LauncherHost } from './launcher-host';
@@ -87,7 +87,7 @@ export class Launcher {
     checkNodes(settings, usesKeptId ? await this.findLogId(folders) : null);
     const ports = plans.map(({ name, port }) => `${name} (${port})`).join(', ');
     say(`Setting up a replicated log in ${memory ? 'memory' : shownPath(dataDir)}: RabbitMQ, ${ports}`);
-    this.lock = await takeFolder(dataDir, say);
+    this.lock = await takeFolder(dataDir);
     const wasLockAbandoned = this.lock.takenFrom !== null;
     if (wasLockAbandoned) {
       say('  the previous launcher was killed: waiting for its nodes to exit');
@@ -95,6 +95,8 @@ export class Launcher {
       resumeLeftovers(dataDir);
     }
     await this.afterLeftovers(() => this.requirePorts());
+    // This marks the folder as a cluster's, so a start whose ports are taken must not get here.
+    await hideFromGit(dataDir, say);
     const providing = this.provideBroker();
     // An exit of the process waits for this promise, so that it does not cut the broker's start short.
     this.host.busy = providing;
@@ -278,9 +280,9 @@ export class Launcher {
   }
 }
 
-async function takeFolder(dataDir: string, say: (text: string) => void): Promise<StoreLock> {
+async function takeFolder(dataDir: string): Promise<StoreLock> {
   try {
-    await claimDataFolder(dataDir, say);
+    await requireOwnFolder(dataDir);
     return await takeStoreLock(dataDir);
   } catch (cause) {
     if (cause instanceof LaunchError) throw cause;

@@ -210,6 +210,7 @@ it('a port in use is named, with what to do, and nothing is started', async () =
     expect(launcher.output).toMatch(/use other ports: npm start -- --port N/);
     expect(existsSync(join(place.dataDir, 'broker'))).toBe(false);
     expect(existsSync(join(place.dataDir, 'lock'))).toBe(false);
+    expect(existsSync(join(place.dataDir, '.gitignore'))).toBe(false);
   } finally {
     other.close();
   }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { claimDataFolder } from '#launcher/data-folder';
+import { hideFromGit, requireOwnFolder } from '#launcher/data-folder';
 import { writeBeginPermission } from '#storage/write-begin-permission';
 import { RECORDED } from '#tests/contract/releases/recording';
 import { needing } from '#tests/support/requirements';
@@ -23,7 +23,12 @@ function write(...names) {
   }
 }
 
-const claim = () => claimDataFolder(data, (text) => expect(text).toBeUndefined());
+async function claim() {
+  await requireOwnFolder(data);
+  await hideFromGit(data, (text) => expect(text).toBeUndefined());
+}
+
+const restore = (folder) => runRlog(['restore', join(RECORDED, '0.9.0/whole.backup'), '--data', folder], {});
 const OWN = [
   'log-id',
   'control.json',
@@ -41,7 +46,6 @@ test.each([
   'logs/app.log',
   'broker/trades.csv',
   'master/customers.csv',
-  'store.json',
 ])('a first start refuses a folder with %s, names --data, and changes nothing', async (name) => {
   write(name);
   const before = readdirSync(data, { recursive: true });
@@ -50,18 +54,32 @@ test.each([
 });
 
 test.each([
+  ['has served --memory', () => write('logs/master.log')],
+  ['was claimed by a start that failed', claim],
+])('a folder that %s is refused once it has other files', async (_, prepare) => {
+  await prepare();
+  write('customers.csv');
+  await expect(claim()).rejects.toThrow('such as "customers.csv"');
+});
+
+test("one node's folder is refused with where it belongs, so that its log is not left behind", async () => {
+  await restore(data);
+  await expect(claim()).rejects.toThrow(/holds the log of one node.*master/s);
+});
+
+test.each([
   ['is missing', () => undefined],
   ['looks empty', () => write('.DS_Store', '.gitkeep', 'lost+found/x')],
   ['has the permission of rlog begin', () => writeBeginPermission(join(data, 'master'))],
   ['has a log beside other files', () => write('customers.csv', 'secondary-2/store.json')],
   ['has lost every node', () => write('customers.csv', 'log-id')],
-  ['has served --memory', () => write('customers.csv', 'logs/master.log')],
-  ['was claimed before it got other files', () => claim().then(() => write('customers.csv'))],
+  ['has served --memory', () => write('logs/master.log', 'control.json')],
+  ['has a half-made broker', () => claim().then(() => write('broker/log/x'))],
   [
     'has a restored log and its backup',
     async () => {
       write('log.backup');
-      await runRlog(['restore', join(RECORDED, '0.9.0/whole.backup'), '--data', join(data, 'master')], {});
+      await restore(join(data, 'master'));
     },
   ],
 ])('a folder that %s is used', async (_, prepare) => {
@@ -95,5 +113,14 @@ needing('a Git clone', describe)('git add .', () => {
     write(...OWN, 'customers.csv');
     await claim();
     expect(added()).toBe('data/customers.csv\n');
+  });
+
+  it("takes nothing of a log whose folder has the user's own ignore file", async () => {
+    write(...OWN, 'a.tmp');
+    writeFileSync(join(data, '.gitignore'), '*.tmp');
+    await claim();
+    await claim();
+    expect(added()).toBe('data/.gitignore\n');
+    expect(readFileSync(join(data, '.gitignore'), 'utf8').match(/replicated log/g)).toHaveLength(1);
   });
 });

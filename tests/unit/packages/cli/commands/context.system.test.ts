@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { targetOf } from '#cli/target';
 import { Control } from '#launcher/control';
-import { claimDataFolder } from '#launcher/data-folder';
+import { hideFromGit } from '#launcher/data-folder';
 import { keepLogId } from '#launcher/kept-log';
 import { writeBeginPermission } from '#storage/write-begin-permission';
 import { RECORDED } from '#tests/contract/releases/recording';
@@ -20,8 +20,8 @@ afterEach(() => rmSync(home, { recursive: true }));
 const context = (...args: string[]) => runRlog(['context', ...args], { environment: { HOME: home } });
 
 const NOTHING = { '--url': null, '--token': null, '--token-file': null, '--context': null };
-const target = (values: Partial<Record<keyof typeof NOTHING, unknown>> = {}) =>
-  targetOf({ ...NOTHING, ...values } as Parameters<typeof targetOf>[0], { HOME: home, RLOG_DATA: home });
+const target = (values: Partial<Record<keyof typeof NOTHING, unknown>> = {}, retryMs = 0) =>
+  targetOf({ ...NOTHING, ...values } as Parameters<typeof targetOf>[0], { HOME: home, RLOG_DATA: home }, retryMs);
 
 it('saves, lists, uses and removes them, in a file for the user alone', async () => {
   const tokenFile = join(home, 'token');
@@ -71,7 +71,7 @@ it('where nothing says which nodes, they are those of the cluster that runs here
 });
 
 describe('a command in a folder whose cluster is stopped', () => {
-  const append = (RLOG_DATA) => runRlog(['append', 'm'], { environment: { HOME: home, RLOG_DATA } });
+  const append = (RLOG_DATA) => runRlog(['append', 'm', '--retry', '0'], { environment: { HOME: home, RLOG_DATA } });
   const NOT_RUNNING = {
     code: 4,
     complaints: expect.stringMatching(/is not running: start it with rlog up --data .*--url\n$/),
@@ -79,11 +79,21 @@ describe('a command in a folder whose cluster is stopped', () => {
 
   it.each([
     ['has a log', () => keepLogId(home, '0123456789abcdef')],
-    ['is being started for the first time', () => claimDataFolder(home, () => undefined)],
+    ['is being started for the first time', () => hideFromGit(home, () => undefined)],
   ])('says so if the folder %s', async (_, prepare) => {
     await prepare();
     expect(await append(home)).toMatchObject(NOT_RUNNING);
     expect((await target({ '--url': ['http://other'] })).urls).toEqual(['http://other']);
+  });
+
+  it('waits for --retry while the cluster starts', async () => {
+    await keepLogId(home, '0123456789abcdef');
+    const waiting = target({}, 60_000);
+    // A command that does not wait has had its answer by then.
+    expect(await append(home)).toMatchObject(NOT_RUNNING);
+    const node = new FakeNode('master');
+    const control = await Control.open(home, () => [node]);
+    expect((await waiting.finally(() => control.close())).urls).toEqual([node.url]);
   });
 
   it('still verifies a backup, which needs no node', async () => {
