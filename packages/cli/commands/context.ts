@@ -64,6 +64,8 @@ Examples:
     const { saved: next, state } = await change(name, saved, values);
     await writeContexts(host.environment, next);
     await output.row({ name, state }, [name, `is ${state}`]);
+    if (action === 'add' && next.current !== name && host.isTerminal)
+      await output.say(`To use it, pass --context ${name}, or run: rlog context use ${name}`);
     return EXIT.done;
   },
   WORDS,

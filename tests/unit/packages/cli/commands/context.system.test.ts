@@ -70,6 +70,14 @@ it('where nothing says which nodes, they are those of the cluster that runs here
   await expect(target()).rejects.toThrow('is not running');
 });
 
+it('tells a person at a terminal how to use a new context', async () => {
+  const { out } = await runRlog(['context', 'add', 'prod', '--url', 'https://a'], {
+    environment: { HOME: home },
+    isTerminal: true,
+  });
+  expect(out).toContain('rlog context use prod');
+});
+
 describe('a command in a folder whose cluster is stopped', () => {
   const append = (RLOG_DATA) => runRlog(['append', 'm', '--retry', '0'], { environment: { HOME: home, RLOG_DATA } });
   const NOT_RUNNING = {
