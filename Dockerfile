@@ -3,7 +3,9 @@
 #   docker build -t replicated-log:local .
 #   docker run -e AMQP_URL=… -e API_TOKEN=… -e SECONDARIES=secondary-1 -v log:/data replicated-log:local            the master
 #   docker run -e AMQP_URL=… -e API_TOKEN=… -e NODE_ID=secondary-1 -v log-1:/data replicated-log:local secondary    a secondary
-#   docker exec -e RLOG_TOKEN=… CONTAINER rlog members                                                              the command line
+#   docker exec -e RLOG_TOKEN=… MASTER rlog members                                                                 the command line
+#
+# For clients outside a container, publish its port (8000, or 8001 of a secondary) with -p, and set PUBLIC_URL to that address.
 #
 # Nothing but what runs is in it: no compiler, no development packages, no sources, no curl. There is no `# syntax` line, since
 # fetching another frontend would need a registry that the build otherwise does without. The file also needs no BuildKit, because
