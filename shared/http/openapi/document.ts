@@ -28,7 +28,12 @@ export interface OpenApiDocument {
 
 const NDJSON = 'application/x-ndjson';
 /** The problems with which every route can answer. */
-const COMMON_PROBLEMS = [PROBLEM_KINDS.invalidRequest, PROBLEM_KINDS.misdirected, PROBLEM_KINDS.internal];
+const COMMON_PROBLEMS = [
+  PROBLEM_KINDS.invalidRequest,
+  PROBLEM_KINDS.misdirected,
+  PROBLEM_KINDS.internal,
+  PROBLEM_KINDS.wrongLog,
+];
 /** The problems that are added to every route except the probes, which need no token. */
 const TOKEN_PROBLEMS = [PROBLEM_KINDS.unauthorized, PROBLEM_KINDS.notPermitted];
 

@@ -43,6 +43,7 @@ async function forwarding(master, { role = 'secondary', peerUrls = {}, ...adapte
 
 async function realAdapter() {
   const master = new FakeMaster();
+  master.reader.log = new FakeSecondary().log;
   const service = await serveMaster(master, { defaultWriteConcern: 1, messageBytesMax: 512, bodyBytesMax: 1024 });
   cleanUps.push(() => service.stop());
   return Object.assign(service, { master });
@@ -110,6 +111,14 @@ test('the master decodes and judges the request', async () => {
   large.flushHeaders();
   expect((await once(large, 'response'))[0].statusCode).toBe(413);
   expect(master.master.requests).toHaveLength(2);
+});
+
+test('the master of another log refuses the request, as the OpenAPI description says', async () => {
+  const master = await realAdapter();
+  master.master.reader.log = 'bbbbbbbbbbbbbbbb';
+  const answer = await (await forwarding(master.url)).ask(APPEND);
+  expect(answer.json()).toMatchObject({ type: '/problems/wrong-log', log: 'bbbbbbbbbbbbbbbb', stored: false });
+  expect(master.master.requests).toEqual([]);
 });
 
 test('a request without a token does not reach the master', async () => {
