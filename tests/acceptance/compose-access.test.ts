@@ -37,10 +37,10 @@ const onCluster = (play) => onProject(() => project, play);
 /** Returns the `.env` that the manual's commands for other machines write. */
 function settingsOfManual() {
   const manual = readFileSync(join(__dirname, '../../docs/operations/containers.md'), 'utf8');
-  const [commands] = manual.split(/```(?:sh)?\n/).filter((block) => block.includes('echo BIND_ADDRESS='));
+  const [commands] = manual.split(/```(?:sh)?\n/).filter((block) => block.includes('BIND_ADDRESS=0.0.0.0\n'));
   const cwd = mkdtempSync(join(tmpdir(), 'rlog-env-'));
   try {
-    execFileSync('sh', ['-ec', commands.replace(/^docker .*/m, '')], { cwd });
+    execFileSync('sh', ['-ec', commands.replace(/^docker .*/gm, '')], { cwd });
     return parseEnv(readFileSync(join(cwd, '.env'), 'utf8'));
   } finally {
     rmSync(cwd, { recursive: true });

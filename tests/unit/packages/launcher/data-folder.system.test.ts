@@ -54,7 +54,7 @@ test.each([
 });
 
 test.each([
-  ['has served --memory', () => write('logs/master.log')],
+  ['has served --memory', async () => write('logs/master.log')],
   ['was claimed by a start that failed', claim],
 ])('a folder that %s is refused once it has other files', async (_, prepare) => {
   await prepare();
@@ -68,12 +68,12 @@ test("one node's folder is refused with where it belongs, so that its log is not
 });
 
 test.each([
-  ['is missing', () => undefined],
-  ['looks empty', () => write('.DS_Store', '.gitkeep', 'lost+found/x')],
+  ['is missing', async () => undefined],
+  ['looks empty', async () => write('.DS_Store', '.gitkeep', 'lost+found/x')],
   ['has the permission of rlog begin', () => writeBeginPermission(join(data, 'master'))],
-  ['has a log beside other files', () => write('customers.csv', 'secondary-2/store.json')],
-  ['has lost every node', () => write('customers.csv', 'log-id')],
-  ['has served --memory', () => write('logs/master.log', 'control.json')],
+  ['has a log beside other files', async () => write('customers.csv', 'secondary-2/store.json')],
+  ['has lost every node', async () => write('customers.csv', 'log-id')],
+  ['has served --memory', async () => write('logs/master.log', 'control.json')],
   ['has a half-made broker', () => claim().then(() => write('broker/log/x'))],
   [
     'has a restored log and its backup',

@@ -2,6 +2,7 @@
 import { getEventListeners, once } from 'node:events';
 import { request } from 'node:http';
 import pino from 'pino';
+import { ownLogId } from '#http/expected-log';
 import { HttpServer } from '#http/server';
 import { createMasterApp } from '#master/http/app';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -85,7 +86,7 @@ async function twoNodes() {
   const settings = { http, defaultWriteConcern: 1, messageBytesMax: 512, logName: 'rlog' };
   const master = await serve((stopping) => createMasterApp({ master: fake, logger, stopping, settings }), gate);
   fake.httpUrl = master.url;
-  const follower = Object.assign(new FakeSecondary(), { master: master.url });
+  const follower = Object.assign(new FakeSecondary(), { master: master.url, log: ownLogId(fake) });
   const secondary = await serve(
     (stopping) => createSecondaryApp({ secondary: follower, logger, stopping, settings }),
     gate,

@@ -55,7 +55,7 @@ beforeAll(async () => {
     routes = routerOf(app).stack.filter(({ path }) => !path.startsWith('/nodes'));
     return app;
   });
-  const secondary = Object.assign(new FakeSecondary(), { master: master.url });
+  const secondary = Object.assign(new FakeSecondary(), { master: master.url, log: node.report().log });
   const forwarder = await HttpService.start(({ stopping }) => createSecondaryApp({ ...parts, secondary, stopping }));
   ways = { master: master.url, forwarder: forwarder.url, 'node route': `${forwarder.url}/nodes/master` };
   broker = new QueueBroker();
