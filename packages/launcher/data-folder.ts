@@ -18,7 +18,9 @@ import { holdsStore, LOG_ID_FILE } from './kept-log';
 const NODE_FOLDER = /^(?:master|secondary-\d+)$/;
 /** Matches the other names that the launcher creates in its folder. */
 const OWN_NAME = /^(?:broker|logs|control\.json|log-id(?:\.new)?|\.gitignore)$/;
-/** Matches the launcher's lock, and the files that a folder can have although its user regards it as empty. */
+/**
+ * Matches the launcher's lock, and the files that a folder can have although its user regards it as empty.
+ */
 const NEGLIGIBLE = /^(?:lock|lost\+found|\.gitkeep|\.keep|\.DS_Store|Thumbs\.db|desktop\.ini)$/;
 /** Matches an ignore file that hides everything, which is the usual way to keep an empty folder in Git. */
 const HIDES_ALL = /^\/?\*\r?$/m;
