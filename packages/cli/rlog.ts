@@ -34,7 +34,6 @@ import { RELAY } from './commands/relay';
 import { STATUS } from './commands/status';
 import { STREAM, STREAMS } from './commands/stream';
 import { TRIM } from './commands/trim';
-import { UPGRADE } from './commands/upgrade';
 import { VERIFY } from './commands/verify';
 import type { Host } from './host';
 import { EXIT, exitCodeOf, lineOf } from './outcome';
@@ -61,7 +60,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Command>>>> = {
   'Try failures': { stop: STOP, start: START, pause: PAUSE, resume: RESUME, faults: FAULTS },
   'Set up your shell': { context: CONTEXT, completion: completionOf(() => [...PROGRAMS, ...COMMANDS]) },
   Administer: { members: MEMBERS, backup: BACKUP, restore: RESTORE, bench: BENCH },
-  'Dangerous (cannot be undone)': { upgrade: UPGRADE, begin: BEGIN, trim: TRIM, force: FORCE },
+  'Dangerous (cannot be undone)': { begin: BEGIN, trim: TRIM, force: FORCE },
 };
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map(Object.values(GROUPS).flatMap(Object.entries<Command>));

@@ -71,7 +71,6 @@ const COMMANDS = [
   ['members', 1, DENIED],
   [`backup ${join(folder, 'backup')}`, 1, DENIED],
   ['bench --yes', 1, DENIED],
-  ['upgrade --yes', 1, DENIED],
   ['trim 2 --yes', 1, DENIED],
   ['force --dry-run', 1, DENIED],
 ];

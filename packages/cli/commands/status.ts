@@ -6,7 +6,6 @@
 import { pause } from '#client/transport/retries';
 import { defineProgram, flag } from '#process/cli/program';
 import { type Context, defineCommand } from '../command';
-import { outdatedWarnings, upgradeHint } from '../log-format';
 import { exitCodeIfNoneAnswers, findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
 import { EXIT } from '../outcome';
 
@@ -44,7 +43,7 @@ Example:
   },
 );
 
-async function show(nodes: readonly SeenNode[], { host, output }: Context): Promise<void> {
+async function show(nodes: readonly SeenNode[], { output }: Context): Promise<void> {
   const mastersList = secondariesOf(nodes);
   const rows = nodes.map((node) =>
     rowOf(
@@ -58,9 +57,6 @@ async function show(nodes: readonly SeenNode[], { host, output }: Context): Prom
     ...(health === null ? { status: absenceOf(denial), error: trouble } : health),
   }));
   await output.table(value, TITLES, rows);
-  if (output.isJson) return;
-  for (const note of [...outdatedWarnings(nodes), upgradeHint(nodes)])
-    if (note !== null) host.printToStderr(`rlog: ${note}`);
 }
 
 /**

@@ -4,7 +4,6 @@
  */
 import type { Health } from '#client/answers';
 import { capitalLabel } from '#protocol/node-label';
-import { outdatedWarnings, upgradeHint } from '../log-format';
 import { masterOf } from '../nodes';
 import { sizeOf } from '../output';
 import type { Examined } from './examine';
@@ -101,8 +100,6 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
     const bad = [...problemsOf(answering, silent)].map(([result, says]) => ({ check, result, says }));
     return bad.length > 0 ? bad : [{ check, result: 'ok', says: okText(answering, subject) }];
   });
-  const hint = upgradeHint(nodes);
-  if (hint !== null) found.push({ check: 'version', result: 'ok', says: hint });
   return [...reachability, ...found];
 }
 
@@ -201,7 +198,6 @@ function* clockProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
 }
 
 function* versionProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
-  for (const warning of outdatedWarnings(nodes)) yield ['fault', warning];
   const versions = new Set(nodes.map(({ health }) => health.version));
   if (versions.size < 2) return;
   const each = nodes.map(({ name, health }) => `${name} ${health.version}`);

@@ -25,7 +25,7 @@ afterAll(() => {
 describe.each([
   ...['append a', 'append', 'import -', 'list', 'get 1', 'tail', 'tail -f', 'stream s', 'await 1', 'history 1'],
   ...['status', 'doctor', 'verify', 'members', 'faults', 'export', 'backup FILE', 'bench'],
-  ...['trim 2 --yes', 'upgrade --yes', 'force rlog --yes'],
+  ...['trim 2 --yes', 'force rlog --yes'],
 ])('rlog %s', (command) => {
   test.each([
     ['http://HOST/200', /returns the web page "Sign in"/, [1, 4]],

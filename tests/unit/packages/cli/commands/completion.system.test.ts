@@ -11,7 +11,7 @@ async function offered(...words: string[]): Promise<string[]> {
 
 it('bash completes commands, their words and their options', async () => {
   expect(await offered('st')).toEqual(['streams', 'stream', 'status', 'stop', 'start']);
-  expect(await offered('u')).toEqual(['up', 'upgrade']);
+  expect(await offered('t')).toEqual(['tail', 'trim']);
   expect(await offered('members', 'tr')).toEqual(['transfer']);
   expect(await offered('append', '--to')).toEqual(['--token', '--token-file']);
 });

@@ -49,7 +49,6 @@ it.each<[string, Examined[], string]>([
     [node('master'), node('a', { log: 'b2' })],
     'log fault: The nodes hold different logs: master a1, a b2.',
   ],
-  ['an outdated node', [node('master', { outdated: ['a'] }), node('a')], 'version fault: a is outdated'],
   ['no master', [node('a')], 'state fault: No node is the master'],
   ['a master that only stands by', [node('master', { status: 'standby' })], 'state fault: No node is the master'],
   [
@@ -107,18 +106,6 @@ it.each<[string, Examined[], string]>([
   ],
 ])('finds %s', (_, nodes, expected) => {
   expect(faultsOf(...nodes)).toEqual([expect.stringContaining(expected)]);
-});
-
-it.each([
-  [2, 2, true],
-  [2, null, true],
-  [2, undefined, false],
-  [3, 2, false],
-  [null, null, false],
-])('with the formats %s and %s, suggests rlog upgrade: %s', (first, second, expected) => {
-  const nodes = [node('master', { format: first }), node('a', { format: second })];
-  expect(judge(nodes).some(({ says }) => says.includes('rlog upgrade'))).toBe(expected);
-  expect(faultsOf(...nodes)).toEqual([]);
 });
 
 it('does not say that nothing leads while a node does not answer', () => {
