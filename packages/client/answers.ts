@@ -204,13 +204,8 @@ export interface Health {
    * announced.
    */
   readonly head: number;
-  /**
-   * The log's format, or null if the node has no log. Streams need format 3. Nodes of earlier releases omit
-   * this member.
-   */
-  readonly format?: number | null;
-  /** The members whose release cannot read the log's format. Only the master reports them. */
-  readonly outdated?: readonly string[];
+  /** The log's format, or null if the node has no log. */
+  readonly format: number | null;
   /**
    * Messages that describe the data which corruption has destroyed on this node, and which no repair has
    * restored yet.

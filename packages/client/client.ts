@@ -36,7 +36,7 @@ import { fromOldest } from './read/oldest';
 import { type RangeOptions, RangeRead, READ, type ReadOptions } from './read/read';
 import { ReadRouter } from './read/read-router';
 import { Session } from './read/session';
-import { explainMissingRoute, STREAM_INFO, type StreamInfoOptions, streamInfoOf } from './read/stream-info';
+import { STREAM_INFO, type StreamInfoOptions, streamInfoOf } from './read/stream-info';
 import {
   type FilteredTailOptions,
   type TailEvent,
@@ -180,9 +180,9 @@ export class RlogClient {
   }
 
   /**
-   * Appends the messages as consecutive entries, and resolves once `w` nodes hold them. In a log of format 3,
-   * the append is atomic: the log keeps all entries or none. A `CheckLine` in the list writes nothing, and
-   * only tests the version of a stream.
+   * Appends the messages as consecutive entries, and resolves once `w` nodes hold them. The append is atomic:
+   * the log keeps all entries or none. A `CheckLine` in the list writes nothing, and only tests the version
+   * of a stream.
    * @throws ConflictError if a stream does not have its `expectedVersion`
    */
   async appendMany(messages: readonly (string | BulkLine)[], options: BulkOptions = {}): Promise<BulkReceipt> {
@@ -402,23 +402,6 @@ export class RlogClient {
   ): Promise<{ readonly master: string; readonly url: string | null }> {
     checked('transfer', options, CALL);
     return this.call('POST', '/members/transfer', to === undefined ? {} : { to }, options);
-  }
-
-  /**
-   * Upgrades the log to format 3, which streams need. The upgrade is irreversible: nodes of releases without
-   * that format can no longer join.
-   */
-  async upgrade(options: CallOptions = {}): Promise<{ readonly format: number }> {
-    checked('upgrade', options, CALL);
-    const content = { headers: JSON_TYPE, body: JSON.stringify({ format: 3 }) };
-    const spec: RequestSpec = {
-      method: 'POST',
-      path: '/log/upgrade',
-      ...content,
-      isForMaster: true,
-      isIdempotent: true,
-    };
-    return this.nodes.json<{ readonly format: number }>(spec, options).catch(explainMissingRoute);
   }
 
   /**

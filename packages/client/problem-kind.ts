@@ -32,8 +32,6 @@ export type ProblemKind =
   | 'not-ready'
   | 'not-recovering'
   | 'not-trimmable'
-  | 'not-upgradable'
-  | 'not-upgraded'
   | 'not-yet'
   | 'not-yet-visible'
   | 'nothing-to-force'

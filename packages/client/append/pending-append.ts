@@ -12,7 +12,7 @@ import type { Call, CallOptions } from '../transport/call';
 import type { CallToken } from './call-token';
 import type { ParsedToken } from './holds';
 
-/** The optional fields of a new entry. All but `id` need a log of format 3. */
+/** The optional fields of a new entry. */
 export interface EntryFields {
   /**
    * The idempotency key, of up to 128 characters. By default the client generates a unique id. Pass your own

@@ -1,6 +1,5 @@
 /** Reads the state of one stream: `GET /streams/:name`. */
 import type { StreamInfo } from '../answers';
-import { isRefusal, RefusedError } from '../errors';
 import type { Names } from '../options';
 import { hasIdentity, type Position } from '../position';
 import { holding } from './holding';
@@ -41,15 +40,5 @@ export async function streamInfoOf(
   // If `minSeq` identifies an entry and not only a seq, the node's log must hold that very entry.
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
   const exchange = router.routeRead(holding(router.nodes, holds), call.timeoutMs);
-  return router.nodes.json<StreamInfo>(spec, { ...call, wait: 'bounded', exchange }).catch(explainMissingRoute);
-}
-
-/**
- * Rethrows the error. A 404 means that the node's release has no streams, so the new error advises an
- * upgrade.
- */
-export function explainMissingRoute(error: unknown): never {
-  if (!isRefusal(error, 'not-found')) throw error;
-  const detail = 'this node runs a release without streams; upgrade all nodes, then run "rlog upgrade"';
-  throw new RefusedError({ ...error.problem, detail });
+  return router.nodes.json<StreamInfo>(spec, { ...call, wait: 'bounded', exchange });
 }

@@ -98,10 +98,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     });
   }
 
-  /**
-   * Appends the entries, atomically in a log of format 3, and resolves once `w` nodes hold them. See
-   * `RlogClient.appendMany`.
-   */
+  /** Appends the entries atomically, and resolves once `w` nodes hold them. See `RlogClient.appendMany`. */
   async appendMany(entries: readonly (Line | CheckLine)[], options: BulkOptions = {}): Promise<BulkReceipt> {
     if (!Array.isArray(entries)) throw new TypeError('appendMany takes a list of entries, each with a value');
     if (typeof options !== 'object' || options === null)

@@ -57,7 +57,6 @@ const CALLS: Record<string, (log: RlogClient, terms: Terms) => Promise<number | 
   members: (log, { call }) => log.members(call).then(() => 2),
   history: (log, { call, seq }) => log.history(seq(), call).then(() => 2),
   waitFor: (log, { call, seq }) => log.waitFor(seq(), call).then(() => 2),
-  upgrade: (log, { call }) => log.upgrade(call).then(() => 2),
   append: (log, { call }) => log.append('m', { ...MAJORITY, ...call }).then(() => 2),
   appendMany: (log, { call }) => log.appendMany(['a', 'b'], { ...MAJORITY, ...call }).then(() => 2),
   update: (log, { call, name }) =>

@@ -22,7 +22,6 @@ export function streams(target: Target) {
     expect(bad).toMatchObject({ status: 400, message: expect.stringContaining('stream') });
     expect(through.mock.calls.filter(([, init]) => init?.method === 'POST')).toHaveLength(1);
     expect(await client.streamInfo('gathered', { minSeq: second })).toMatchObject({ version: 2, seq: second.seq });
-    expect(await client.upgrade()).toEqual({ format: 3 });
   });
 
   it('a writer appends nothing after a bulk append that conflicts', async () => {
