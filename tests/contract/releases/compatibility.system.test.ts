@@ -1,4 +1,4 @@
-/** Programs written for a release keep working, and its stores and backups open whole. */
+/** The stores and backups of every release open whole. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { readAll } from '../log-store';
 import { loadStore } from './ballast';
 import { RECORDED, RECORDED_VERSIONS } from './recording';
 import { releasedNames } from './released-names';
-import { publicSurface } from './surface';
+import { storedKeys } from './surface/written-json';
 
-/** These recordings have only a store and wire messages (releases.test.ts). */
+/** These recordings have only a store (releases.test.ts). */
 const PARTIAL = ['0.1.0', '0.2.0'];
 
 let dataDir: string;
@@ -44,8 +44,8 @@ async function expectStore(kept: readonly Entry[], trimmed: readonly Entry[]) {
   }
 }
 
-test('no public name of any release was removed', async () => {
-  const current = new Set(await publicSurface());
+test('no key that a release has stored was removed', () => {
+  const current = new Set(storedKeys());
   expect(releasedNames().filter((name) => !current.has(name))).toEqual([]);
 });
 

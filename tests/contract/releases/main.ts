@@ -7,22 +7,22 @@ import { build } from '#tools/build';
 import { RECORDED, record } from './recording';
 import { addReleasedNames } from './released-names';
 import { recordRunningLog } from './running-log';
-import { publicSurface } from './surface';
+import { storedKeys } from './surface/written-json';
 
 const PROGRAM = defineProgram({
-  does: 'Saves the public surface, stores, backups and wire messages of this version, for the tests of later versions.',
+  does: 'Saves the stored keys, stores, backups and wire messages of this version, for the tests of later versions.',
   synopsis: ['npm run record -- [NAME]'],
   options: {},
   operands: { min: 0, max: 1, rule: 'Give at most one name.' },
   notes: `The recording is in tests/contract/releases/recorded/NAME; NAME defaults to the version.
-New public names are added to tests/contract/releases/released-names.txt.`,
+New stored keys are added to tests/contract/releases/released-names.txt.`,
 });
 
 void runProgram(PROGRAM, async ({ operands: [name = VERSION] }) => {
   if (!/^\d[\w.-]*$/.test(name)) throw new RangeError(`"${name}" is not a version`);
   if (!(await build())) return 1;
   await record(name);
-  addReleasedNames(await publicSurface());
+  addReleasedNames(storedKeys());
   await recordRunningLog(join(RECORDED, name));
   return 0;
 });

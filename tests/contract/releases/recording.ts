@@ -3,7 +3,7 @@
  * between nodes. Later versions have to read it (releases.test.ts). The contents are the same in every
  * release, so that a test knows them.
  */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { HardState } from '#protocol/hard-state';
@@ -38,6 +38,9 @@ export const VOTE: Pick<HardState, 'epoch' | 'reign' | 'votedFor'> = { epoch: 3,
 
 /** Versions that have a recording. */
 export const RECORDED_VERSIONS = readdirSync(RECORDED);
+
+/** Wire messages are kept only for the releases from which a rolling upgrade works. */
+export const WITH_MESSAGES = RECORDED_VERSIONS.filter((version) => existsSync(join(RECORDED, version, MESSAGES)));
 
 /** Opens a copy of a recorded store; `close` closes it and deletes the copy. */
 export async function openRecorded(version: string) {

@@ -1,4 +1,7 @@
-/** Keeps released-names.txt: every public name (surface.ts) that any release has had, one per line. */
+/**
+ * Keeps released-names.txt: every key that a release has stored, one per line. The recordings lack the files
+ * of interrupted operations, such as repair.json, so only this list notices a renamed key in those.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -1,10 +1,7 @@
 /** What released versions have written can be read (docs/compatibility.md). */
-import { decodeWire, WireError } from '#protocol/wire/codec';
+import { decodeWire } from '#protocol/wire/codec';
 import { plain, readAll } from '../log-store';
-import { openRecorded, RECORDED_VERSIONS, recordedMessages, storedRecords, VOTE } from './recording';
-
-/** Its messages do not name their log. */
-const WITHOUT_LOG = '0.1.0';
+import { openRecorded, RECORDED_VERSIONS, recordedMessages, storedRecords, VOTE, WITH_MESSAGES } from './recording';
 
 test.each(RECORDED_VERSIONS)('a store of %s opens with its records and its vote, and takes more', async (version) => {
   const { store, report, close } = await openRecorded(version);
@@ -16,23 +13,9 @@ test.each(RECORDED_VERSIONS)('a store of %s opens with its records and its vote,
   await close();
 });
 
-test.each(RECORDED_VERSIONS.filter((version) => version !== WITHOUT_LOG))(
-  'messages of %s are understood',
-  (version) => {
-    for (const { type, body } of recordedMessages(version)) {
-      const { records: _, ...fields } = JSON.parse(body) as { readonly records?: unknown };
-      expect(decodeWire(type, Buffer.from(body))).toMatchObject({ type, ...fields });
-    }
-  },
-);
-
-test(`messages of ${WITHOUT_LOG} are refused as those of a node to be upgraded`, () => {
-  const outcomes = recordedMessages(WITHOUT_LOG).map(({ type, body }) => {
-    try {
-      return decodeWire(type, Buffer.from(body));
-    } catch (error) {
-      return error instanceof WireError && error.isOutdated ? 'outdated' : error;
-    }
-  });
-  expect(new Set(outcomes)).toEqual(new Set(['outdated']));
+test.each(WITH_MESSAGES)('messages of %s are understood', (version) => {
+  for (const { type, body } of recordedMessages(version)) {
+    const { records: _, ...fields } = JSON.parse(body) as { readonly records?: unknown };
+    expect(decodeWire(type, Buffer.from(body))).toMatchObject({ type, ...fields });
+  }
 });

@@ -6,17 +6,15 @@ import { brokenReferences, referencesOf } from '#tests/support/links';
 import { projectFiles } from '#tests/support/project-files';
 
 const ROOT = join(__dirname, '../../..');
-const RELEASED_LINKS = join('tests/unit/docs/released-links.txt');
 const FILES = projectFiles(ROOT).filter((path) => path !== relative(ROOT, __filename));
 
 test('every link, anchor and named page exists', () => {
-  expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml'), RELEASED_LINKS]));
+  expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml')]));
   expect(FILES.flatMap((path) => brokenReferences(ROOT, path).map((target) => `${path} → ${target}`))).toEqual([]);
 });
 
 test('the README links to every page of the manual', () => {
-  // docs/broker.md only forwards a released link.
-  const pages = projectFiles(ROOT, 'docs').filter((path) => path.endsWith('.md') && path !== join('docs/broker.md'));
+  const pages = projectFiles(ROOT, 'docs').filter((path) => path.endsWith('.md'));
   expect(referencesOf(ROOT, 'README.md')).toEqual(expect.arrayContaining(pages));
 });
 

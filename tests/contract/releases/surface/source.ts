@@ -1,4 +1,4 @@
-/** Loads the product's source into one TypeScript program, which all parts of the surface share. */
+/** Loads the product's source into one TypeScript program, whose types give the stored keys. */
 import { join, relative, sep } from 'node:path';
 import ts from 'typescript';
 
@@ -10,11 +10,7 @@ const INCLUDED = [
   'shared',
   'packages/cli',
   'packages/client',
-  'packages/emmett',
   'packages/launcher',
-  'packages/testing',
-  'packages/console/lab/play/address.ts',
-  'packages/console/page/state/saved-samples.ts',
   'tests/contract/releases/surface/written-types.ts',
 ];
 

@@ -4,8 +4,7 @@
  *     outline.epochs[].reign   a key in the elements of an array
  *     lags.*.seq               a key in the values of a record or map
  *     why=damaged              a value of an enumeration
- *     (fetch).repair.cut       a key of the variant whose tag is `fetch`
- *     tail(0).from             a key in the first parameter of a function; `tail()` is its result
+ *     (trim).first             a key of the variant whose tag is `trim`
  */
 import ts from 'typescript';
 
@@ -21,22 +20,20 @@ const CONTAINERS: readonly (readonly [name: RegExp, argument: number, suffix: st
   [/^Promise(Like)?$/, 0, ''],
 ];
 
-export interface Walk {
-  readonly checker: ts.TypeChecker;
-  /** Whether the type is listed under a name of its own, so that the types that contain it leave it out. */
-  readonly isListed?: (type: ts.Type) => boolean;
-}
-
 export function keyPath(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`;
 }
 
 /** @param outer holds the types that contain this one. A recursive type is listed to its first repetition. */
-export function namesOfType(walk: Walk, type: ts.Type, path = '', outer: readonly ts.Type[] = []): string[] {
-  const { checker, isListed } = walk;
-  if (outer.includes(type) || (path !== '' && isListed?.(type))) return [];
+export function namesOfType(
+  checker: ts.TypeChecker,
+  type: ts.Type,
+  path = '',
+  outer: readonly ts.Type[] = [],
+): string[] {
+  if (outer.includes(type)) return [];
   const inner = (part: ts.Type | undefined, at: string): string[] =>
-    part === undefined ? [] : namesOfType(walk, part, at, [...outer, type]);
+    part === undefined ? [] : namesOfType(checker, part, at, [...outer, type]);
 
   if (type.isStringLiteral()) return [`${path}=${type.value}`];
   if (type.isUnion()) return type.types.flatMap((variant) => inner(variant, path));
@@ -49,7 +46,7 @@ export function namesOfType(walk: Walk, type: ts.Type, path = '', outer: readonl
     return container === undefined ? [] : inner(typeArguments()[container[1]], path + container[2]);
   }
 
-  const members = publicMembersOf(type);
+  const members = type.getProperties().filter(isPublic);
   const tag = TAGS.flatMap((name) => members.filter((member) => member.name === name))
     .map((member) => checker.getTypeOfSymbol(member))
     .find((value) => value.isStringLiteral());
@@ -62,18 +59,7 @@ export function namesOfType(walk: Walk, type: ts.Type, path = '', outer: readonl
       return value.flags & ts.TypeFlags.Undefined ? [] : [at, ...inner(value, at)];
     }),
     ...inner(type.getStringIndexType(), keyPath(path, '*')),
-    // Constructors are left out, because those of `Consumer` and similar classes take the client's internals.
-    ...type
-      .getCallSignatures()
-      .flatMap((signature) => [
-        ...signature.parameters.flatMap((parameter, at) => inner(checker.getTypeOfSymbol(parameter), `${path}(${at})`)),
-        ...inner(signature.getReturnType(), `${path}()`),
-      ]),
   ];
-}
-
-export function publicMembersOf(type: ts.Type): ts.Symbol[] {
-  return type.getProperties().filter(isPublic);
 }
 
 /** Whether the type hides the keys of its values, as `unknown`, `object` and `Record<string, unknown>` do. */

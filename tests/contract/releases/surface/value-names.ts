@@ -6,19 +6,15 @@ import ts from 'typescript';
 import { type Source, underivable } from './source';
 import { isOpaque, keyPath, namesOfType } from './type-names';
 
-/** Returns true for an expression whose names the caller lists in another way. */
-type IsCovered = (node: ts.Node) => boolean;
-
 /** Throws if the keys at the top level of the value cannot be derived. */
-export function namesOfValue(source: Source, value: ts.Node, isCovered: IsCovered = () => false): string[] {
+export function namesOfValue(source: Source, value: ts.Node): string[] {
   const { checker } = source;
   const namesAt = (node: ts.Node, path: string): string[] => {
-    if (isCovered(node)) return [];
     const branches = branchesOf(node);
     if (branches !== null) return branches.flatMap((branch) => namesAt(branch, path));
     if (ts.isObjectLiteralExpression(node)) return node.properties.flatMap((member) => namesOfMember(member, path));
     const type = checker.getTypeAtLocation(node);
-    if (path !== '' || !isOpaque(checker.getAwaitedType(type) ?? type)) return namesOfType({ checker }, type, path);
+    if (path !== '' || !isOpaque(checker.getAwaitedType(type) ?? type)) return namesOfType(checker, type, path);
     const origins = originsOf(source, node);
     if (origins.length === 0) throw underivable(node, 'the keys');
     return origins.flatMap((origin) => namesAt(origin, path));

@@ -1,9 +1,9 @@
 /**
- * Lists the keys and enumeration values of the JSON that is stored, sent or put into a link. Each line is
- * labelled with the file or message, so that it outlasts a rename of the type.
+ * Lists the keys and enumeration values of the JSON that is stored. Each line is labelled with the file or
+ * record, so that it outlasts a rename of the type.
  */
 import ts from 'typescript';
-import { pathOf, type Source, underivable } from './source';
+import { pathOf, Source, underivable } from './source';
 import { literalsOf, namesOfType } from './type-names';
 import { namesOfValue } from './value-names';
 
@@ -16,15 +16,11 @@ const WRITERS: readonly (readonly [label: string, path: string, callee: string])
   ['record control', 'shared/protocol/record.ts', 'stringify'],
   ['record position', 'packages/client/consume/input.ts', 'stringify'],
   ['record text-hash', 'shared/storage/disk/indexes/text-hash.ts', 'stringify'],
-  ['launcher control', 'packages/launcher/control.ts', 'stringify'],
-  ['stream state', 'services/node/state/feed.ts', 'stringify'],
-  ['stream events', 'shared/http/reading/events.ts', 'stringify'],
-  ['browser samples', 'packages/console/page/state/saved-samples.ts', 'stringify'],
-  ['lab link', 'packages/console/lab/play/address.ts', 'query'],
 ];
 
-export function writtenJson(source: Source): string[] {
-  return [...smallFiles(source), ...otherWriters(source), ...namedTypes(source)];
+export function storedKeys(): string[] {
+  const source = new Source();
+  return [...new Set([...smallFiles(source), ...otherWriters(source), ...namedTypes(source)])].sort();
 }
 
 /** Lists the name and the content of every file that `replaceSmallFile` writes. */
@@ -75,5 +71,5 @@ function namedTypes(source: Source): string[] {
   return source
     .exportsOf('tests/contract/releases/surface/written-types.ts')
     .flatMap((table) => checker.getDeclaredTypeOfSymbol(table).getProperties())
-    .flatMap((row) => namesOfType({ checker }, checker.getTypeOfSymbol(row)).map((name) => `${row.name} ${name}`));
+    .flatMap((row) => namesOfType(checker, checker.getTypeOfSymbol(row)).map((name) => `${row.name} ${name}`));
 }

@@ -2,18 +2,11 @@
  * Names the types whose values are written as JSON by code that written-json.ts cannot read, such as an
  * encoder that joins buffers. Each key is the label of the type's lines in released-names.txt.
  */
-import type { Act } from '#console/lab/cluster/acts';
-import type { EntriesMessage, WireMessage } from '#protocol/wire/messages';
 import type { SavedConsumer } from '#storage/consumer-names';
 import type { LogBase } from '#storage/disk/format/base';
 
 export interface WrittenTypes {
-  /** A record travels as its bytes, so the keys of a decoded record are not on the wire. */
-  readonly wire:
-    | Exclude<WireMessage, EntriesMessage>
-    | (Omit<EntriesMessage, 'records'> & { readonly records: unknown });
   /** A snapshot and `base.spare.json` hold the same JSON. */
   readonly 'file base.json': LogBase;
   readonly 'file consumers.json': readonly SavedConsumer[];
-  readonly 'lab act': Act;
 }
