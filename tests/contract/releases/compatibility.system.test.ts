@@ -9,8 +9,8 @@ import { runRlog } from '#tests/support/run-rlog';
 import { readAll } from '../log-store';
 import { loadStore } from './ballast';
 import { RECORDED, RECORDED_VERSIONS } from './recording';
-import { releasedNames } from './released-names';
-import { storedKeys } from './surface/written-json';
+import { releasedNames } from './stored-keys/released';
+import { storedKeys } from './stored-keys/written-json';
 
 /** These recordings have only a store (releases.test.ts). */
 const PARTIAL = ['0.1.0', '0.2.0'];

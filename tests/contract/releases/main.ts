@@ -5,9 +5,9 @@ import { runProgram } from '#process/cli/run-program';
 import { VERSION } from '#process/version';
 import { build } from '#tools/build';
 import { RECORDED, record } from './recording';
-import { addReleasedNames } from './released-names';
 import { recordRunningLog } from './running-log';
-import { storedKeys } from './surface/written-json';
+import { addReleasedNames } from './stored-keys/released';
+import { storedKeys } from './stored-keys/written-json';
 
 const PROGRAM = defineProgram({
   does: 'Saves the stored keys, stores, backups and wire messages of this version, for the tests of later versions.',
@@ -15,7 +15,7 @@ const PROGRAM = defineProgram({
   options: {},
   operands: { min: 0, max: 1, rule: 'Give at most one name.' },
   notes: `The recording is in tests/contract/releases/recorded/NAME; NAME defaults to the version.
-New stored keys are added to tests/contract/releases/released-names.txt.`,
+New stored keys are added to tests/contract/releases/stored-keys/released.txt.`,
 });
 
 void runProgram(PROGRAM, async ({ operands: [name = VERSION] }) => {

@@ -69,7 +69,7 @@ function isWritten(call: ts.CallExpression): boolean {
 function namedTypes(source: Source): string[] {
   const { checker } = source;
   return source
-    .exportsOf('tests/contract/releases/surface/written-types.ts')
+    .exportsOf('tests/contract/release./stored-keys/written-types.ts')
     .flatMap((table) => checker.getDeclaredTypeOfSymbol(table).getProperties())
     .flatMap((row) => namesOfType(checker, checker.getTypeOfSymbol(row)).map((name) => `${row.name} ${name}`));
 }

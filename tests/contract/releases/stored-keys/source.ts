@@ -11,7 +11,7 @@ const INCLUDED = [
   'packages/cli',
   'packages/client',
   'packages/launcher',
-  'tests/contract/releases/surface/written-types.ts',
+  'tests/contract/release./stored-keys/written-types.ts',
 ];
 
 export class Source {
