@@ -2,8 +2,8 @@
  * Appends the input of `rlog append < FILE` and `rlog import` to the log, with many entries in flight.
  *
  * All entries go through one fail-stop writer of the client, so the log gets a prefix of the input, in order.
- * (`mayBeStored` describes an exception for older masters.) The first failure stops the input, and is
- * reported once, with its line and the number of entries that were stored.
+ * The first failure stops the input, and is reported once, with its line and the number of entries that were
+ * stored.
  *
  * An error's `stored` says whether the failed append is in the log: true, false or 'unknown'. Unless it is
  * false for the first failure, some lines are *in doubt*, and the report says that they may be in the log.
@@ -17,7 +17,6 @@ import type { BulkReceipt, Receipt } from '#client/answers';
 import type { AppendOptions, EachReceipt, NewEntry } from '#client/append/pending-append';
 import type { Writer } from '#client/append/writer';
 import { AbortedError, isRefusal, RefusedError, RlogError } from '#client/errors';
-import { isRetriable } from '#client/transport/retries';
 import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import type { Context } from './command';
 import type { Batches } from './input/batches';
@@ -65,11 +64,6 @@ interface Job {
   readonly options: Pick<AppendOptions, 'w' | 'timeoutMs'>;
   /** Whether the entries are imported. See `WriterOptions.importing`. */
   readonly importing?: boolean;
-  /**
-   * Checks a unit before it is sent. It returns null if there is nothing to wait for, and a rejection stops
-   * the input.
-   */
-  readonly check?: (unit: InputUnit) => Promise<void> | null;
   /** Receives the receipts of single entries, in input order. */
   readonly onStored?: (receipts: readonly Receipt[]) => Promise<void>;
   /**
@@ -161,7 +155,7 @@ class Producer {
   private async send(input: Batches<InputUnit>): Promise<void> {
     const { urls, connect, bulkRetryMs } = this.context;
     const writer = connect(urls, bulkRetryMs).writer({ importing: this.job.importing });
-    const { check, onStored, options } = this.job;
+    const { onStored, options } = this.job;
     // `appendEach` returns only one receipt for the whole run, and takes no timeout.
     const takesRuns = onStored === undefined && options.timeoutMs === undefined;
     let run: InputEntry[] = [];
@@ -175,8 +169,6 @@ class Producer {
     for await (const batch of input) {
       try {
         for (const unit of batch) {
-          const checked = check?.(unit) ?? null;
-          if (checked !== null) await checked;
           if (this.stop.signal.aborted) return;
           if (takesRuns && unit.length === 1) {
             length += contentLength(unit[0]);
@@ -273,10 +265,6 @@ class Producer {
     if (stored.length > 0) await this.count(stored);
     for (const { unit, isRun, outcome } of answered.slice(stored.length)) {
       if (outcome instanceof RlogError) {
-        // A master of an older release continues after a refused line. A later run can then store some
-        // entries and fail too. Its error replaces the receipts of those entries, so `mayBeStored` would
-        // overlook them.
-        if (this.failure !== null && isRun && isPartlyStored(unit, outcome)) this.lastDoubtfulLine = lastLineOf(unit);
         this.failure ??= isRun ? this.failureIn(unit, outcome) : { line: unit[0].line, error: outcome, unit };
         this.stop.abort(outcome);
       } else if (!isReceipt(outcome)) throw outcome as Error;
@@ -395,24 +383,12 @@ function lengthOf(unit: InputUnit): number {
 }
 
 /**
- * Returns whether a call may have stored an entry at or after the command's first failure.
- *
- * If that failure is in doubt, so is every call whose outcome is not an error with `stored: false`. After a
- * definite refusal, only a master of an older release stores further entries, because it does not stop at the
- * refusal. Such a master sends receipts for those entries.
+ * Returns whether a call may have stored an entry at or after the command's first failure. The master stores
+ * nothing after a definite refusal, so that is possible only if the first failure is in doubt.
  */
 function mayBeStored(outcome: Outcome, unit: InputUnit, firstFailure: RlogError): boolean {
-  const isFirstInDoubt = firstFailure.stored !== false;
-  if (outcome instanceof RlogError) return isFirstInDoubt && outcome.stored !== false;
-  const addedNothing = isReceipt(outcome) && repeatedIn(outcome, unit) >= unit.length;
-  return isFirstInDoubt || !addedNothing;
-}
-
-/** Returns whether a failed run has stored some of its entries, either before or after the refused entry. */
-function isPartlyStored(run: InputUnit, error: RlogError): boolean {
-  // The error's `ids` omit the entries that were acknowledged before the failure.
-  if ((error.ids?.length ?? run.length) < run.length) return true;
-  // If a receipt for a new entry follows the refused entry, the client changes the refusal's `stored` from
-  // false to 'unknown' (packages/client/append/pending-append.ts).
-  return error instanceof RefusedError && !isRetriable(error) && error.stored !== false;
+  if (firstFailure.stored === false) return false;
+  if (!(outcome instanceof RlogError) || outcome.stored !== false) return true;
+  // The `ids` of a refused run omit the entries that were acknowledged before the refusal.
+  return (outcome.ids?.length ?? unit.length) < unit.length;
 }

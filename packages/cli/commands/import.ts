@@ -5,8 +5,6 @@
  * The modules in ../input parse the input into *units*: the entries that are appended together or not at all.
  * ../produce.ts appends the units in order.
  */
-import { isPlainContent } from '#protocol/entry';
-import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
 import { type Context, defineCommand, given } from '../command';
 import { bytesFrom, isStandardInput } from '../files/source';
 import { checkEncoding } from '../input/argument';
@@ -19,15 +17,12 @@ import { type ImportRun, importAdvice } from '../input/import-advice';
 import { IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input/import-options';
 import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
-import { InputError } from '../input/lines';
 import { type Mapping, RawEvents } from '../input/raw-event';
 import { importedStream, SKIPPED, type StreamOf } from '../input/stream-names';
 import { unitsIn, without } from '../input/units';
-import { findNodes, requireAccess } from '../nodes';
 import { EXIT } from '../outcome';
 import { entryCount, inOneLine } from '../output';
 import { type InputUnit, type Produced, produce } from '../produce';
-import { logArgsIn, rerunAdvice } from '../rerun';
 
 /**
  * The limit on warnings about dropped JSON members, and likewise on those about renamed or skipped streams.
@@ -69,13 +64,12 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   if (values['--drop-positions'])
     units = values['--renumber']
       ? without(units, isOfConsumer, () => (leftOut.bookkeeping += 1))
-      : withConditionalPositions(units, context.connect(context.urls, context.bulkRetryMs), ended.signal);
+      : withConditionalPositions(units);
   const produced = await produce(units, context, {
     options: given({ w: values['--w'] }),
     // With this flag, an entry that the log has stored and then erased counts as repeated. Also, what an
     // export adds to an entry does not count against the master's MAX_BODY_BYTES.
     importing: true,
-    check: formatCheck(context),
     advice: (_, error, unit) => importAdvice(error, unit, run),
   }).finally(() => ended.abort());
   if (produced.code === EXIT.done) await report(produced, leftOut, context);
@@ -167,37 +161,4 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
     }
     return exported;
   });
-}
-
-/**
- * Returns a check that rejects a unit if it needs format 3 and the log has format 2. The check returns null
- * instead of a promise if the unit fits either format, or if the log is already known to have format 3.
- *
- * The command cannot leave this to the master. A log of format 2 would accept several plain entries as a
- * unit, but would not keep them atomic.
- */
-function formatCheck(context: Context): (unit: InputUnit) => Promise<void> | null {
-  let isUpgraded = false;
-  const check = async (unit: InputUnit): Promise<void> => {
-    isUpgraded = await hasFormat3(context);
-    const what = unit.length > 1 ? 'begins an atomic append' : 'has a stream, a type or headers';
-    if (isUpgraded) return;
-    const lead = `${what}, which a log of format 2 cannot keep. Upgrade it first`;
-    throw new InputError(unit[0].line, rerunAdvice({ lead, command: 'rlog upgrade', args: logArgsIn(context.args) }));
-  };
-  return (unit) => (isUpgraded || (unit.length === 1 && isPlainContent(unit[0])) ? null : check(unit));
-}
-
-async function hasFormat3(context: Context): Promise<boolean> {
-  const { log, urls, connect, bulkRetryMs } = context;
-  if ((await log.health()).format === 3) return true;
-  // The node that answered may lag, or the log may be bootstrapping. A linearizable read waits for a master,
-  // and then all nodes are asked.
-  const timeoutMs = bulkRetryMs + CONFIRM_MS;
-  await connect(urls, bulkRetryMs).call('GET', CONFIRMING_READ, undefined, { timeoutMs });
-  const nodes = await findNodes(context);
-  if (nodes.some(({ health }) => health?.format === 3)) return true;
-  // This throws if a node has refused the access token, because that node's format is then unknown.
-  requireAccess(nodes);
-  return false;
 }

@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -86,25 +85,6 @@ describe.each([
       complaints: expect.stringMatching(/^rlog: .*\n$/),
     });
   });
-});
-
-it.each([
-  [250, 260],
-  [250, 251],
-])('an import names the lines in doubt when an older master refuses %d and %d, and continues', async (...refused) => {
-  const answerTo = (line: number) =>
-    refused.includes(line)
-      ? { type: '/problems/id-conflict', status: 409, stored: false }
-      : { seq: line, epoch: 1, status: 201 };
-  const answersTo = (body: string) => body.split('\n').map((_, at) => JSON.stringify(answerTo(at + 1)));
-  const older = createServer((request, response) => {
-    void text(request).then((body) => response.end(answersTo(body).join('\n')));
-  });
-  await once(older.listen(0, '127.0.0.1'), 'listening');
-  const url = `http://127.0.0.1:${older.address().port}`;
-  const input = new PassThrough().end(`${MESSAGES.slice(0, 300).map(exported).join('\n')}\n`);
-  const { code, complaints } = await runRlog(['import', '--url', url], { input }).finally(() => older.close());
-  expect([code, complaints]).toEqual([3, expect.stringContaining('lines 250 to 300 may be in the log')]);
 });
 
 it.each([

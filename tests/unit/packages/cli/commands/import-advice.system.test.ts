@@ -21,14 +21,6 @@ import {
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
 
-it('the advice to upgrade names the log, and the import succeeds after it', async () => {
-  await replaceMaster({ SECONDARIES: '', LOG_FORMAT: '2' });
-  const refused = await imported('{}', '--raw --type t');
-  expect(refused).toMatchObject(refusal(`rlog upgrade --url ${master.url}; 0 entries`));
-  expect(await runRlog(/rlog (upgrade .*?);/.exec(refused.complaints)[1].split(' '), {})).toMatchObject({ code: 0 });
-  expect(await imported('{}', '--raw --type t')).toMatchObject({ code: 0, out: '1 entry\tup to 1\n' });
-});
-
 describe('the advice for an id that the log has with other content', () => {
   const [FIRST, SECOND] = [{ n: 1 }, { n: 2, t: 'a' }];
   const texts = (...events) => events.map((event) => JSON.stringify(event));

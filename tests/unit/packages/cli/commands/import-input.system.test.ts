@@ -275,12 +275,13 @@ describe('an export', () => {
     expect(await messages()).toEqual(['a', 'b']);
   });
 
-  it('is completed after 0.3.0 stored some of its positions as plain entries', async () => {
-    await log.append('{}', { id: 'p1', stream: 'mailer' });
-    for (const repeated of [1, 2]) {
-      const { out } = await imported(ndjson(position(1), position(2)), '--drop-positions --json');
+  it('without versions has its positions reset, also when it is repeated', async () => {
+    const input = ndjson(...[1, 2].map((version) => ({ ...position(version), version: undefined })));
+    for (const repeated of [0, 2]) {
+      const { out } = await imported(input, '--drop-positions --json');
       expect(JSON.parse(out)).toEqual({ entries: 2, repeated, last: 2 });
     }
+    expect(await stored()).toMatchObject([1, 2].map((version) => ({ version, position: 0 })));
   });
 
   it.each([

@@ -10,13 +10,9 @@ import { runRlog } from '#tests/support/run-rlog';
 
 const BYTES_MAX = 8_192;
 
-class UpgradedMaster extends FakeMaster {
+class RecordingMaster extends FakeMaster {
   readonly bulks: UnitRun[] = [];
   outcome: Outcome | null = null;
-
-  override health(): ReturnType<FakeMaster['health']> {
-    return { ...super.health(), format: 3 };
-  }
 
   override async appendAll(request: UnitRun): Promise<Outcome> {
     this.bulks.push(request);
@@ -24,11 +20,11 @@ class UpgradedMaster extends FakeMaster {
   }
 }
 
-let master: UpgradedMaster;
+let master: RecordingMaster;
 let service: HttpService;
 
 beforeEach(async () => {
-  master = new UpgradedMaster();
+  master = new RecordingMaster();
   const limits = { messageBytesMax: BYTES_MAX, bodyBytesMax: BYTES_MAX, inFlightBytesMax: BYTES_MAX };
   service = await serveMaster(master, { defaultWriteConcern: 'all', ...limits });
 });
