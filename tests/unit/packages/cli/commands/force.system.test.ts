@@ -1,4 +1,6 @@
 /** `rlog force` against the real HTTP adapter of a master whose plan the test changes. */
+import { ProblemError } from '#http/problem';
+import { PROBLEM_KINDS } from '#http/problem-kinds';
 import type { ForcePlan } from '#master/core/election/force';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';
@@ -147,3 +149,85 @@ it.each([
     expect([code, questions.length, master.forced]).toEqual([0, count, ['best']]);
   },
 );
+
+describe('rlog force while the master is not ready', () => {
+  const LISTENING: ForcePlan = { state: 'listening', from: null, detail: 'Still listening.' };
+  const force = (args: string[], world: World = {}) => runRlog(['force', '--url', service.url, ...args], world);
+
+  it('shows the members, the plan and the outcome', async () => {
+    const health = master.health();
+    const secondaries = [{ id: 'secondary-1', status: 'Unhealthy', httpUrl: null }];
+    const waiting = { status: 'recovering', waitingFor: '1 more vote', secondaries };
+    master.health = () => ({
+      ...health,
+      first: 3,
+      head: 5,
+      ...(master.forced.length === 0 ? waiting : { epoch: 4, forcedEpoch: 4 }),
+    });
+    const { code, out, complaints } = await force([], { answer: 'rlog' });
+    expect(complaints).toMatch(
+      /waiting for 1 more vote\n.*master +holds entries 3 to 5\n +secondary-1 +Unhealthy\nIt keeps 7/s,
+    );
+    expect([code, out]).toEqual([0, expect.stringContaining('continues in epoch 4 with entries 3 to 7 of master')]);
+  });
+
+  it('asks only after the listening, and orders the confirmed plan again during the fetch', async () => {
+    const fetching = { ...keeping(7), state: 'fetching', detail: 'Still fetching.' } as ForcePlan;
+    const [order, later] = [master.force.bind(master), [LISTENING, fetching, fetching, keeping(7)]];
+    const ordered: (string | undefined)[] = [];
+    master.plans.best = LISTENING;
+    master.force = async (begin, id) => {
+      ordered.push(id);
+      const answer = await order(begin, id);
+      master.plans.best = later.shift() ?? keeping(7);
+      return answer;
+    };
+    const { code, complaints, questions } = await force([], { answer: 'rlog' });
+    expect(complaints.match(/Still \w+/g)).toEqual(['Still listening', 'Still fetching']);
+    expect([code, questions.length, ordered]).toEqual([0, 1, ['none', 'none', 'up to 7', 'up to 7', 'up to 7']]);
+  });
+
+  it('waits while promotable nodes have no candidate', async () => {
+    const order = master.force.bind(master);
+    master.force = async () => {
+      master.force = order;
+      throw new ProblemError({ kind: PROBLEM_KINDS.noMaster, detail: 'No master.' });
+    };
+    expect(await force(['rlog', '--yes'])).toMatchObject({
+      code: 0,
+      complaints: expect.stringContaining('No master.'),
+    });
+    expect(master.forced).toEqual(['best']);
+  });
+
+  it('gives the reason for a refused order', async () => {
+    master.force = async () => ({ state: 'refused', problem: 'ambiguous', detail: 'Several logs are held.' });
+    expect(await force(['rlog', '--yes'])).toMatchObject({
+      code: 1,
+      complaints: expect.stringContaining('Several logs'),
+    });
+  });
+
+  it('refuses --new where there is a log', async () => {
+    master.plans.new = { state: 'refused', problem: 'log-exists', detail: 'There is a log.' };
+    const { code, complaints } = await force(['--new'], { answer: 'rlog' });
+    expect([code, complaints, master.forced]).toEqual([
+      1,
+      expect.stringContaining('(log-exists): There is a log.'),
+      [],
+    ]);
+  });
+
+  it('says that nothing was forced if the master has no plan in time', async () => {
+    master.plans.best = LISTENING;
+    const complaints = expect.stringContaining('The master was not ready in that time. Nothing was forced.');
+    expect(await force(['rlog', '--yes', '--timeout', '1'])).toMatchObject({ code: 1, complaints });
+  });
+
+  it('reports an unknown outcome if an accepted force does not begin', async () => {
+    const health = master.health();
+    master.health = () => health;
+    const complaints = expect.stringContaining('has not begun yet');
+    expect(await force(['rlog', '--yes', '--timeout', '1'])).toMatchObject({ code: 3, complaints });
+  });
+});
