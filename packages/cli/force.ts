@@ -10,7 +10,6 @@
  *          └──── not ready yet, or plan changed ────┘
  *
  * The order carries the id of the confirmed plan, and the master refuses the order if the plan has changed.
- * Older releases have no plan ids, so this file compares their plan itself, immediately before each order.
  *
  * A force over a damaged entry takes two steps. The first order makes the nodes set the damaged part of their
  * logs aside, and a later order forces the log that remains. Between the two, the force is *halfway*.
@@ -53,7 +52,7 @@ interface ForceOptions {
    * How long the command retries while all nodes are standbys or unreachable, but at least `SEARCH_MS_MIN`.
    * Once the force is halfway, only `timeoutMs` ends the retries.
    */
-  readonly retryMs?: number;
+  readonly retryMs: number;
 }
 
 interface Operator {
@@ -65,24 +64,16 @@ interface Operator {
   readonly confirm: ((logName: string) => Promise<void>) | null;
 }
 
-/**
- * A plan as the master reports it. `plan` is its id, `from` is the node whose log would be continued, and
- * `lastSeq` is the last entry that would be kept. See services/master/core/election/force.ts.
- */
-interface Plan {
-  readonly state: 'refused' | 'listening' | 'fetching' | 'ready';
-  readonly plan?: string;
-  readonly detail: string;
-  readonly problem?: string;
-  readonly from?: string | null;
-  readonly lastSeq?: number;
-}
+/** A plan as the master reports it. See services/master/core/election/force.ts. */
+type Plan = { readonly state: 'refused'; readonly problem: string; readonly detail: string } | OpenPlan;
+
+/** A plan that is not refused. `plan` is its id, and `lastSeq` is the last entry that would be kept. */
+type OpenPlan =
+  | { readonly state: 'listening'; readonly detail: string }
+  | { readonly state: 'fetching' | 'ready'; readonly plan: string; readonly detail: string; readonly lastSeq: number };
 
 /** The body of `GET /members/force`: the plan for continuing the log, and in `new` the plan for a new log. */
-export interface Plans extends Plan {
-  readonly log: string;
-  readonly new: Plan;
-}
+export type Plans = Plan & { readonly log: string; readonly new: Plan };
 
 /** The master's answer to an order that it has accepted. */
 interface Accepted {
@@ -179,7 +170,7 @@ class Force {
     const mayRepeat = error instanceof RlogError && isRetriable(error) && (isHalfway || error.stored === false);
     if (!mayRepeat && !isRefusal(error, 'standby')) throw error;
     this.turn += 1;
-    const isLate = performance.now() - this.lastTransient.at > Math.max(this.options.retryMs ?? 0, SEARCH_MS_MIN);
+    const isLate = performance.now() - this.lastTransient.at > Math.max(this.options.retryMs, SEARCH_MS_MIN);
     const hasTriedAll = this.turn - this.lastTransient.turn >= this.clients.length;
     if (isLate && !isHalfway && hasTriedAll) throw error;
     return null;
@@ -201,21 +192,22 @@ class Force {
 
   /**
    * Gets the plan, has it confirmed if it is new, and orders it. Resolves with the master's answer and its
-   * health before the order, or with null if there is no plan to order yet. A refused order rejects.
+   * health before the order. A refused order rejects.
    */
-  private async tryOrder(): Promise<{ readonly accepted: Accepted; readonly before: MasterHealth } | null> {
-    const { log, ...plan } = await this.currentPlan();
+  private async tryOrder(): Promise<{ readonly accepted: Accepted; readonly before: MasterHealth }> {
+    const { log, plan } = await this.currentPlan();
     const before = await this.health();
     if (plan.state === 'listening') {
       this.tell(this.keptSeq === null ? plan.detail : 'Waiting for the nodes to report their logs.');
-      const accepted = await this.keepListening(log);
-      return accepted === null ? null : { accepted, before };
+      // A candidate has a plan only after it has listened long enough to hear from every running node, and it
+      // may release the lock before then. An order whose id matches no plan makes the candidate hold the
+      // lock, and forces nothing.
+      return { accepted: await this.send(log, 'none'), before };
     }
-    // Older releases send no id, so their plan is identified by its source or its description.
-    const id = plan.plan ?? (plan.state === 'fetching' ? `fetching from ${plan.from}` : plan.detail);
+    const { plan: id, lastSeq } = plan;
     // Halfway, the operator has already agreed to lose the entries after `keptSeq`. A plan that loses no more
     // than those entries needs no second confirmation.
-    const isApproved = id === this.approved || (this.keptSeq !== null && (plan.lastSeq ?? 0) >= this.keptSeq);
+    const isApproved = id === this.approved || (this.keptSeq !== null && lastSeq >= this.keptSeq);
     if (!isApproved) this.tell(this.approved === null ? situationOf(before, log) : 'The plan has changed.');
     if (plan.state === 'fetching' && plan.detail !== this.told) this.waitingSince = performance.now();
     if (!isApproved || plan.state === 'fetching') this.tell(plan.detail);
@@ -232,10 +224,10 @@ class Force {
     // two steps.
     const setsDamageAside = id.startsWith('damaged:');
     if (setsDamageAside) {
-      this.keptSeq = plan.lastSeq ?? 0;
+      this.keptSeq = lastSeq;
       this.tell('The nodes look for an intact copy once more.');
     }
-    const accepted = await this.send(log, plan.plan).catch((error: unknown) => {
+    const accepted = await this.send(log, id).catch((error: unknown) => {
       // The master has not acted on this order, so the order has set nothing aside.
       if (isRefusal(error, 'plan-changed')) this.keptSeq = keptSeqBefore;
       throw error;
@@ -243,26 +235,7 @@ class Force {
     return { accepted, before };
   }
 
-  /**
-   * Makes a candidate keep the lock until it has a plan.
-   *
-   * A candidate has a plan only after it has listened long enough to hear from every running node, and it may
-   * release the lock before then. An order whose id matches no plan makes the candidate hold the lock, and
-   * forces nothing.
-   *
-   * Older releases reject the id as an invalid request. With `--yes` they are sent an unconditional order
-   * instead, and without `--yes` the result is null.
-   */
-  private async keepListening(log: string): Promise<Accepted | null> {
-    try {
-      return await this.send(log, 'none');
-    } catch (error) {
-      if (!(error instanceof RefusedError) || error.kind !== 'invalid-request') throw error;
-      return this.operator.confirm === null ? this.send(log, undefined) : null;
-    }
-  }
-
-  private send(log: string, plan: string | undefined): Promise<Accepted> {
+  private send(log: string, plan: string): Promise<Accepted> {
     return this.client.call('POST', '/members/force', { log: this.options.isNew ? 'new' : log, plan });
   }
 
@@ -271,7 +244,7 @@ class Force {
    * @throws RlogError if the log has another name than the operator gave, or if the master refuses to force
    * it
    */
-  private async currentPlan(): Promise<Plan & { readonly log: string }> {
+  private async currentPlan(): Promise<{ readonly log: string; readonly plan: OpenPlan }> {
     const { log, isNew } = this.options;
     const plans = await this.client.call<Plans>('GET', '/members/force');
     if (log !== null && log !== plans.log)
@@ -281,7 +254,7 @@ class Force {
       const { problem, detail } = plan;
       throw new RefusedError({ type: `/problems/${problem}`, title: `Refused (${problem})`, status: 409, detail });
     }
-    return { ...plan, log: plans.log };
+    return { log: plans.log, plan };
   }
 
   /**

@@ -36,12 +36,6 @@ export async function confirmedOrStale<Result>(
     // A response without a problem kind, such as a proxy's error page or redirect, says nothing about the
     // quorum.
     if (cause instanceof RefusedError && cause.kind === '' && !isRetriable(cause)) throw cause;
-    // `lost` means that the index of trimmed entries is damaged. A full backup needs that index, but an
-    // export does not.
-    if (cause instanceof RefusedError && cause.kind === 'lost')
-      throw new RlogError(`${cause.message}. Nothing was written; rlog export still copies the entries`, false, {
-        cause,
-      });
     const losses = cause instanceof UnreachableError ? '' : lossesOf(await findNodes(context));
     const reason = `no master with a quorum confirms what is committed: ${cause.message}${losses}`;
     if (allowStale) {

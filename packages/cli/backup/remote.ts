@@ -3,12 +3,11 @@
  * rules for retries and silent nodes apply.
  */
 
-import { cutOffError, RefusedError, RlogError } from '#client/errors';
+import { cutOffError, RlogError } from '#client/errors';
 import { baseUrlsOf } from '#client/transport/address';
 import { Attempt } from '#client/transport/attempt';
 import { Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
-import type { RequestSpec } from '#client/transport/request-spec';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
 import type { Context } from '../command';
 import { isDenial } from '../outcome';
@@ -51,36 +50,20 @@ export async function download(url: string, since: string | undefined, context: 
 }
 
 /**
- * Returns a backup header from the master, which names the last committed record. The function requests a
- * backup, and discards everything after the header.
- * @param since the position after which the caller's incremental backup begins, if any
+ * Returns a backup header from the master, which names the last committed record.
  * @throws RlogError if no master with a quorum answers
  */
-export async function committedHeader(context: Context, retryMs: number, since?: string): Promise<BackupHeader> {
+export async function committedHeader(context: Context, retryMs: number): Promise<BackupHeader> {
   const nodes = nodesAt(context.urls, { ...context, retryMs });
   const options = { timeoutMs: retryMs + CONFIRM_MS };
-  const headerFor = async (query: NonNullable<RequestSpec['query']>): Promise<BackupHeader> => {
-    for await (const header of nodes.stream(() => ({ path: '/backup', query, isForMaster: true }), headerIn, options))
-      return header;
-    // This line is unreachable, because `headerIn` either yields or throws.
-    throw new Error('a backup has a header');
-  };
   // This read confirms that the master has a quorum. It also waits until appends that were acknowledged with
   // w=1 are committed.
   await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
-  const fallBackOn = (kind: string, query: NonNullable<RequestSpec['query']>) => (error: unknown) => {
-    if (error instanceof RefusedError && error.kind === kind) return headerFor(query);
-    throw error;
-  };
-  // `since=commit` asks for a backup without records. The fallbacks are, in order:
-  // - A master up to release 0.4.0 rejects `since=commit`, so a full backup is requested.
-  // - If the master also rejects `linearizable`, that is left out. The read above has confirmed the master.
-  // - A master with a damaged snapshot (`lost`) cannot begin a full backup. The caller's incremental backup,
-  //   if any, is requested instead, because it needs no snapshot.
-  return headerFor({ linearizable: true, since: 'commit' })
-    .catch(fallBackOn('invalid-request', { linearizable: true }))
-    .catch(fallBackOn('invalid-request', {}))
-    .catch(fallBackOn('lost', { linearizable: true, since }));
+  // `since=commit` asks for a backup without records.
+  const request = { path: '/backup', query: { linearizable: true, since: 'commit' }, isForMaster: true };
+  for await (const header of nodes.stream(() => request, headerIn, options)) return header;
+  // This line is unreachable, because `headerIn` either yields or throws.
+  throw new Error('a backup has a header');
 }
 
 /**

@@ -10,7 +10,7 @@
  * that can send one.
  */
 import { realpath } from 'node:fs/promises';
-import { RefusedError, RlogError } from '#client/errors';
+import { isRefusal, RefusedError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 import { BackupError, type BackupFile, checkFollows, readBackup, scanBackup } from '#storage/backup/file';
 import { type BackupHeader, sinceText } from '#storage/backup/format';
@@ -68,11 +68,7 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   const earlier = since === null ? null : await earlierBackupAt(since, context);
   const take = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
     // The result is null if no master with a quorum answers and `allowStale` is set.
-    const required = await confirmedOrStale(
-      (retryMs) => committedHeader(context, retryMs, sinceOf(earlier)),
-      allowStale,
-      context,
-    );
+    const required = await confirmedOrStale((retryMs) => committedHeader(context, retryMs), allowStale, context);
     const taken = await takeAcrossFailovers(unfinished, { wanted, earlier, required, context });
     return { ...taken, path, stale: required === null };
   };
@@ -108,7 +104,7 @@ async function takeAcrossFailovers(
     return await takeFromAny(unfinished, task);
   } catch (error) {
     if (!(error instanceof RlogError) || required === null || failoversLeft === 0) throw error;
-    const current = await committedHeader(context, context.bulkRetryMs, sinceOf(task.earlier));
+    const current = await committedHeader(context, context.bulkRetryMs);
     if (current.log !== required.log || current.last.epoch === required.last.epoch) throw error;
     return takeAcrossFailovers(unfinished, { ...task, required: current }, failoversLeft - 1);
   }
@@ -134,7 +130,11 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
       await unfinished.file.truncate();
     }
   }
-  throw failure;
+  // `lost` means that the index of trimmed entries is damaged. A full backup needs that index, but an export
+  // does not.
+  if (!isRefusal(failure, 'lost')) throw failure;
+  const advice = 'Nothing was written; rlog export still copies the entries';
+  throw new RlogError(`${failure.message}. ${advice}`, false, { cause: failure });
 }
 
 /** Ranks a node as a source, lowest first: healthy secondaries, then the master, then the others. */

@@ -135,8 +135,7 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
 
 /**
  * Returns a consumer's input from the list of consumers, where it survives a trim of the position entry.
- * Returns null if the list lacks the input, the grant does not permit the list, or the node has no such list
- * (releases up to 0.4.0).
+ * Returns null if the list lacks the input, or the grant does not permit the list.
  */
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
   try {
@@ -144,7 +143,7 @@ export async function keptInput(log: RlogClient, name: string): Promise<Input | 
     const input = listed.find((each) => each.name === name)?.input;
     return input ? inputOfMessage(JSON.stringify(input)) : null;
   } catch (error) {
-    if (isRefusal(error, 'not-found') || isRefusal(error, 'not-permitted')) return null;
+    if (isRefusal(error, 'not-permitted')) return null;
     throw error;
   }
 }

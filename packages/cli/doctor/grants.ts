@@ -39,18 +39,16 @@ function isSameNode(first: SeenNode, second: SeenNode): boolean {
 }
 
 /**
- * Compares the nodes' fingerprints. `health.grants` is null on a node without grants, and absent on a release
- * that does not report them. A healthy cluster without grants gets no finding.
+ * Compares the nodes' fingerprints. `health.grants` is null on a node without grants. A healthy cluster
+ * without grants gets no finding.
  */
 export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   const answering = nodes.flatMap(({ name, health }) => (health === null ? [] : [{ name, grants: health.grants }]));
-  const outdated = answering.filter(({ grants }) => grants === undefined).map(({ name }) => name);
-  const reporting = answering.filter(({ grants }) => grants !== undefined);
-  const fingerprints = new Set(reporting.map(({ grants }) => grants));
+  const fingerprints = new Set(answering.map(({ grants }) => grants));
   const findings: Finding[] = [];
   const add = (result: Finding['result'], says: string): number => findings.push({ check: 'grants', result, says });
   if (fingerprints.size > 1) {
-    const each = reporting.map(({ name, grants }) => `${name} ${grants ?? 'has none'}`);
+    const each = answering.map(({ name, grants }) => `${name} ${grants ?? 'has none'}`);
     const hasSeveralReleases = new Set(nodes.flatMap(({ health }) => health?.version ?? [])).size > 1;
     const remedy = hasSeveralReleases ? `${REMEDY} ${MIXED_RELEASES_REMEDY}` : REMEDY;
     add('fault', `The nodes enforce different grants: ${each.join(', ')}. ${remedy}`);
@@ -61,8 +59,6 @@ export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   for (const { name, health } of nodes)
     if (`${health?.warning}`.includes(RELOAD_FAILED))
       add('fault', `${name} cannot reload GRANTS_FILE, so a revocation may not apply. Correct the file.`);
-  if (outdated.length > 0)
-    add('warning', `The grants of ${outdated.join(', ')} are not checked: releases up to 0.7.0 do not report them.`);
   const [fingerprint] = fingerprints;
   if (findings.length === 0 && fingerprint)
     add('ok', `All nodes${answering.length < nodes.length ? ' that answer' : ''} enforce the grants ${fingerprint}.`);

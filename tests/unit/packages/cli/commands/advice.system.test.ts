@@ -236,7 +236,7 @@ describe('the advice on files', () => {
     expect(JSON.parse(readFileSync(image, 'utf8').split('\n')[0])).toMatchObject({ seq: 1, message: 'a' });
   });
 
-  it('exports the entries of a master of 0.4.0 that has lost the index that a backup needs', async () => {
+  it('exports the entries of a master that has lost the index that a backup needs', async () => {
     const files = CrashingFileSystem.empty();
     const before = await startLog({}, repaired(files));
     await before.fill('a', 'b', 'c');
@@ -245,11 +245,6 @@ describe('the advice on files', () => {
     await before.store.close();
     await files.remove(files.paths().find((path) => /streams.*\.ids$/.test(path)));
     const { rlog } = await startLog({}, repaired(files));
-    // A master of 0.4.0 rejects since=commit like any other invalid position.
-    const send = fetch;
-    const spy = jest.spyOn(globalThis, 'fetch');
-    spy.mockImplementation((url, init) => send(String(url).replace('since=commit', 'since=invalid'), init));
-    stops.push(() => spy.mockRestore());
     const command = adviceIn(await rlog('backup ./full'), /rlog (\w+) still copies the entries/);
     expect(await rlog(`${command} ./copy`)).toMatchObject({ code: 0 });
     expect(JSON.parse(readFileSync(join(folder, 'copy'), 'utf8'))).toMatchObject({ seq: 3, message: 'c' });
@@ -303,17 +298,6 @@ describe('the advice on files', () => {
     adviceIn(await run('restore ./late --data ./data --until 1'), /Use an earlier backup/);
     await run('restore ./early --data ./data --until 1');
     expect(await seqIn('./data')).toBe(1);
-  });
-
-  it('erases from a state after the upgrade', async () => {
-    const { rlog, log } = await startLog({ LOG_FORMAT: '2' });
-    await log.append('secret', { id: 'a', w: 'majority' });
-    const erase = async () => {
-      await rlog('backup ./full --overwrite');
-      return run('restore ./full --data ./data --erase - --json', { input: ['{"seq":1,"id":"a"}'] });
-    };
-    await rlog(adviceIn(await erase(), /restore a state from after rlog (\w+)/));
-    expect(JSON.parse((await erase()).out)).toMatchObject({ erased: { replaced: 1 } });
   });
 
   it.each([

@@ -73,11 +73,6 @@ test.each([
   [[null, null], []],
   [['f1', 'f2'], ['fault']],
   [['f1', null], ['fault']],
-  [['f1', undefined], ['warning']],
-  [
-    ['f1', null, undefined],
-    ['fault', 'warning'],
-  ],
 ])('the doctor judges the fingerprints %j as %j', (fingerprints, results) => {
   const nodes = fingerprints.map((grants, at) => ({ name: `n${at}`, health: { grants } }));
   expect(judgeGrants(nodes).map(({ result }) => result)).toEqual(results);
