@@ -64,7 +64,7 @@ function packagesIn(lock: string): string {
  * Builds any earlier commit, with this checkout's packages. Resolves with the folder of the compiled
  * product; `root` and `scratch` as above. Rejects when git has no such commit, or its build fails.
  */
-export async function buildRevision(root: string, revision: string, scratch: string): Promise<string> {
+async function buildRevision(root: string, revision: string, scratch: string): Promise<string> {
   const directory = mkdtempSync(join(scratch, 'former-'));
   const archive = join(directory, 'former.tar');
   await git(root, 'archive', '--output', archive, revision);

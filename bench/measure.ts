@@ -30,7 +30,6 @@ import { failover } from './rows/failover';
 import { failoverBreak } from './rows/failover-break';
 import { failoverPause } from './rows/failover-pause';
 import { filter } from './rows/filter';
-import { importCpu } from './rows/import';
 import { longLog, start } from './rows/length';
 import { lists } from './rows/lists';
 import { oneClient } from './rows/one-client';
@@ -83,7 +82,6 @@ const NAMED_ROWS: readonly Row[] = [
   sizing,
   scale,
   backup,
-  importCpu,
   consolePage,
   consoleMessages,
   amqpAppends,

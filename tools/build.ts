@@ -9,7 +9,6 @@ import { defineProgram } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
 import { buildConsole } from './build-console';
 import { bundleApiDocs, bundleClient, bundleEmmett, bundleNodes, compileModules } from './bundles';
-import { writeReleasedPaths } from './released-paths';
 
 /** Of the checkout. */
 export const ROOT = join(__dirname, '..');
@@ -46,7 +45,6 @@ async function compile(): Promise<boolean> {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   mapImports(manifest);
   makeRunnable();
-  writeReleasedPaths(join(ROOT, 'dist'));
   return true;
 }
 
@@ -63,10 +61,10 @@ function mapImports({ imports }: Manifest): void {
   if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text);
 }
 
-/** For symbolic links to the programs, such as the image's `rlog`. */
+/** For symbolic links to the program, such as the image's `rlog`. */
 function makeRunnable(): void {
-  for (const file of ['main.js', 'up.js'].map((name) => join(ROOT, 'dist/packages/cli', name)))
-    if ((statSync(file).mode & 0o111) === 0) chmodSync(file, 0o755);
+  const file = join(ROOT, 'dist/packages/cli/main.js');
+  if ((statSync(file).mode & 0o111) === 0) chmodSync(file, 0o755);
 }
 
 if (process.argv[1] === __filename) void runProgram(PROGRAM, async () => ((await build()) ? 0 : 1));

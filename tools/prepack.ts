@@ -6,7 +6,6 @@
  * one only under _PACOTE_NO_PREPARE_, which npm sets while it installs in its clone of a git dependency.
  * The check is inline because `npm ci --omit=dev` must work with package.json and the lock file alone.
  */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, ROOT } from './build';
 import { declare, declareClient } from './declarations';
@@ -19,9 +18,6 @@ async function prepack(): Promise<void> {
   declare({ source: join(ROOT, 'packages/testing/start-log.ts'), target: inDist('packages/testing/start-log.d.ts') });
   for (const name of ['event-store.d.ts', 'event-store.d.mts'])
     declare({ source: join(ROOT, 'packages/emmett/event-store.ts'), target: inDist(`packages/emmett/${name}`) });
-  // Beside the modules of released-paths.ts.
-  writeFileSync(inDist('services/client/index.d.ts'), "export * from '../../packages/client/index';\n");
-  writeFileSync(inDist('tools/testing/start-log.d.ts'), "export * from '../../packages/testing/start-log';\n");
 }
 
 void prepack();

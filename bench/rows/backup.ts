@@ -74,7 +74,7 @@ class BackupFiles {
     context: BenchContext,
     private readonly cluster: BenchCluster,
   ) {
-    this.rlog = join(context.dist, 'services', 'cli', 'main.js');
+    this.rlog = join(context.dist, 'packages', 'cli', 'main.js');
     this.file = join(context.directory('backup'), 'log.rlog');
     this.restored = join(context.directory('restored'), 'master');
     this.list = `${this.file}.list`;

@@ -206,10 +206,8 @@ describe('docker compose up', () => {
     await eventually('the broker logs the channel error', look);
   });
 
-  it('has rlog in the image, also at the paths of earlier releases', async () => {
+  it('has rlog in the image', async () => {
     expect(await project.run('master', 'rlog', 'members')).toContain('secondary-2');
-    for (const program of ['cli', 'begin', 'inspect'])
-      expect(await project.run('master', 'node', `dist/services/${program}/main.js`, '--help')).toContain('--help');
   });
 
   it(

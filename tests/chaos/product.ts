@@ -1,7 +1,4 @@
-/**
- * Loads the client and runs the CLI of the build under test. The paths below dist/ are those that
- * every release has, so that an older build can be tested too.
- */
+/** Loads the client and runs the CLI of the build under test. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
@@ -21,7 +18,7 @@ export class Product {
   private readonly commands = new Set<ChildProcess>();
 
   constructor(readonly dist: string) {
-    this.library = createRequire(__filename)(join(dist, 'services/client/index.js')) as typeof Library;
+    this.library = createRequire(__filename)(join(dist, 'packages/client/index.js')) as typeof Library;
     process.once('exit', () => {
       for (const command of this.commands) command.kill('SIGKILL');
     });
@@ -30,7 +27,7 @@ export class Product {
   async rlog(args: readonly string[], input = ''): Promise<CommandResult> {
     // The variable is how `npm test` finds what an interrupted run has left.
     const env = { REPLICATED_LOG_TEST_RUN: process.env.REPLICATED_LOG_TEST_RUN };
-    const command = spawn(process.execPath, [join(this.dist, 'services/cli/main.js'), ...args], { env });
+    const command = spawn(process.execPath, [join(this.dist, 'packages/cli/main.js'), ...args], { env });
     this.commands.add(command);
     // A command that fails stops reading; its exit code says so.
     command.stdin.on('error', () => undefined).end(input);

@@ -97,14 +97,13 @@ beforeAll(async () => {
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 describe.each(INSTALLS)('installed from %s', (folder) => {
-  it('has every file that package.json or a release names, and no sources', () => {
+  it('has every file that package.json or the manual names, and no sources', () => {
     const installed = pathOf(folder, 'node_modules/replicated-log');
     const exported = pathsIn(manifest.exports);
-    const programs = ['master', 'secondary', 'cli', 'begin', 'inspect'].map((name) => `dist/services/${name}/main.js`);
-    const client = ['index.js', 'index.d.ts', 'browser.mjs'].map((name) => `dist/services/client/${name}`);
+    const programs = ['master', 'secondary'].map((name) => `dist/services/${name}/main.js`);
     const others = ['dist/console/index.html', 'rabbitmq/rabbitmq.conf', 'LICENSE', 'CHANGELOG.md', 'docs/client.md'];
     const viewer = ['api-docs.js', 'swagger-ui-bundle.js', 'LICENSE', 'NOTICE'].map((name) => `dist/api-docs/${name}`);
-    const needed = [...viewer, ...exported, ...Object.values(manifest.bin), ...programs, ...client, ...others];
+    const needed = [...viewer, ...exported, ...Object.values(manifest.bin), ...programs, ...others];
     expect(needed.filter((path) => !existsSync(join(installed, path)))).toEqual([]);
     const files = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
       (path) => !path.startsWith('node_modules'),
@@ -290,12 +289,12 @@ it('npm ci --omit=dev needs no sources, and installs what a build needs to run',
   for (const path of ['package.json', 'package-lock.json', '.npmrc', 'dist'])
     cpSync(pathOf('source', path), pathOf('production', path), { recursive: true });
   await run('production', 'npm', 'ci', '--omit=dev', '--prefer-offline');
-  expect(await run('production', 'node', 'dist/services/cli/main.js', '--version')).toBe(`${VERSION}\n`);
+  expect(await run('production', 'node', 'dist/packages/cli/main.js', '--version')).toBe(`${VERSION}\n`);
 });
 
-it('a build makes the programs executable, for symbolic links to them', async () => {
-  const programs = ['main.js', 'up.js'].map((name) => pathOf('source', 'dist/packages/cli', name));
-  for (const program of programs) chmodSync(program, 0o644);
+it('a build makes rlog executable, for symbolic links to it', async () => {
+  const program = pathOf('source', 'dist/packages/cli/main.js');
+  chmodSync(program, 0o644);
   await run('source', 'npm', 'run', 'build');
-  expect(programs.map((program) => statSync(program).mode & 0o777)).toEqual(programs.map(() => 0o755));
+  expect(statSync(program).mode & 0o777).toBe(0o755);
 });
