@@ -111,7 +111,7 @@ export class BenchNode {
   async get(path: string): Promise<string> {
     const connection = await HttpConnection.open(targetOf(this.url));
     try {
-      return (await connection.ask(requestOf('GET', path, undefined, this.options.env?.API_TOKEN))).text;
+      return (await connection.ask(requestOf('GET', path))).text;
     } finally {
       connection.close();
     }

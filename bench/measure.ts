@@ -24,8 +24,6 @@ import { backup } from './rows/backup';
 import { badNode } from './rows/bad-node';
 import { budget } from './rows/budget';
 import { clientPolicy } from './rows/client-policy';
-import { consolePage } from './rows/console';
-import { consoleMessages } from './rows/console-messages';
 import { failover } from './rows/failover';
 import { failoverBreak } from './rows/failover-break';
 import { failoverPause } from './rows/failover-pause';
@@ -38,7 +36,6 @@ import { catchUp, events, wholeLog } from './rows/reading';
 import { relay } from './rows/relay';
 import { retention } from './rows/retention';
 import { scale } from './rows/scale';
-import { sharing } from './rows/sharing';
 import { sizing } from './rows/sizing';
 import { slowElections, slowFailover } from './rows/slow-failover';
 import { soak } from './rows/soak';
@@ -82,15 +79,12 @@ const NAMED_ROWS: readonly Row[] = [
   sizing,
   scale,
   backup,
-  consolePage,
-  consoleMessages,
   amqpAppends,
   relay,
   streamCost,
   longestTurn,
   filter,
   lists,
-  sharing,
   appendCpu,
 ];
 

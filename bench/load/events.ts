@@ -24,15 +24,13 @@ export interface AppendShape {
   readonly message?: string;
   /** More members for the next line of this client: ASCII JSON with a trailing comma. */
   readonly members?: (client: number) => string;
-  /** The bearer token of this client. Default: none. */
-  readonly token?: (client: number) => string;
 }
 
 /** Builds the next request of the client with this number. */
 export type NextRequest = (client: number) => Buffer;
 
 export function appendRequests(shape: AppendShape = {}): NextRequest {
-  const { w = 2, lines = 1, hasIds = true, message = EVENT, members, token } = shape;
+  const { w = 2, lines = 1, hasIds = true, message = EVENT, members } = shape;
   const type = lines === 1 ? 'application/json' : 'application/x-ndjson';
   // Encoded once and kept as one character per byte: the generator shares its cores with the nodes.
   const rest = Buffer.from(`"message":${JSON.stringify(message)}}\n`).toString('latin1');
@@ -41,6 +39,6 @@ export function appendRequests(shape: AppendShape = {}): NextRequest {
     let body = '';
     for (let line = 0; line < lines; line += 1)
       body += `${start}${hasIds ? `"id":"${randomUUID()}",` : ''}${members?.(client) ?? ''}${rest}`;
-    return requestOf('POST', path, { type, bytes: Buffer.from(body, 'latin1') }, token?.(client));
+    return requestOf('POST', path, { type, bytes: Buffer.from(body, 'latin1') });
   };
 }

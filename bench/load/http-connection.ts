@@ -89,10 +89,8 @@ export function requestOf(
   method: string,
   path: string,
   body?: { readonly type: string; readonly bytes: Buffer | string },
-  token?: string,
 ): Buffer {
-  const authorization = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`;
-  const head = `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n${authorization}`;
+  const head = `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n`;
   if (body === undefined) return Buffer.from(`${head}\r\n`);
   const bytes = typeof body.bytes === 'string' ? Buffer.from(body.bytes) : body.bytes;
   return Buffer.concat([

@@ -34,17 +34,3 @@ export function countLines(
     request.on('error', reject);
   });
 }
-
-/**
- * Reads the states that a node sends to its console, and drops them. Resolves when the first is there.
- * @returns ends it
- */
-export function watchState(target: Target): Promise<() => void> {
-  return new Promise((resolve, reject) => {
-    const request = get({ ...target, path: '/state' }, (response) => {
-      response.once('data', () => resolve(() => request.destroy()));
-      response.on('error', () => 'it was ended').resume();
-    });
-    request.once('error', reject);
-  });
-}
