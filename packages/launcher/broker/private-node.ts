@@ -15,7 +15,7 @@ import type { Environment } from '#process/settings';
 import { PRIVATE_FOLDER_MODE } from '#storage/disk/io/file-system';
 import { cachedCommandFolders, createCache } from './download/cache';
 import type { Command } from './leash/leash';
-import { DOCUMENTED_LOGIN, renderImport } from './logins';
+import { renderImport } from './logins';
 import { OwnBroker, type Ports, type StartOptions } from './own-broker';
 
 /** The root folder of the checkout or of the installed package. */
@@ -180,17 +180,12 @@ while command_line 2>/dev/null | grep -qF "$2"; do kill -KILL "$pid"; sleep 0.1;
 /**
  * Returns the node's rabbitmq.conf. The node listens only on loopback, because anybody can read its login in
  * the manual.
- *
- * Releases up to 0.5.0 look for `default_user` in this file to choose their login. The line is kept for the
- * case that such a release is run in the same folder.
  */
 export function renderConf({ amqp, management }: Pick<Ports, 'amqp' | 'management'>): string {
   return `# Written at every start: changes made here are lost.
 listeners.tcp.local = 127.0.0.1:${amqp}
 management.tcp.ip = 127.0.0.1
 management.tcp.port = ${management}
-# Without this line, releases up to 0.5.0 would log in as guest.
-default_user = ${DOCUMENTED_LOGIN.user}
 # The log is a file in the data folder, and bounded.
 log.console = false
 log.file.level = info

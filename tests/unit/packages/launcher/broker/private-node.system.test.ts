@@ -45,10 +45,6 @@ describe('a private node', () => {
     expect(text).not.toMatch(/= .*\b1?5672\b/);
   });
 
-  it('names the default user, by which releases up to 0.5.0 choose their login', () => {
-    expect(renderConf({ amqp: 1, management: 2 })).toContain('\ndefault_user = rlog\n');
-  });
-
   it('has the settings that every RabbitMQ of this project has, each key once', () => {
     const text = renderConf({ amqp: 1, management: 2 });
     expect(text).toContain('raft.wal_max_size_bytes = 67108864\n');
