@@ -26,8 +26,7 @@ const IDS = ALL.map(({ id }) => id);
 const PROGRAM = defineProgram({
   does: 'Plays the replicated log exercise on real processes and a real RabbitMQ, and checks each step.',
   synopsis: ['npm run demo -- [STEP …] [options]', 'rlog demo [STEP …] [options]'],
-  // In `npm run demo --step`, which lacks the "--", npm consumes the option and sets this variable instead.
-  options: { '--step': { ...flag('wait for Enter before each step'), variable: 'npm_config_step' } },
+  options: { '--step': flag('wait for Enter before each step') },
   operands: { min: 0, max: IDS.length, rule: `At most ${IDS.length} steps can be given.` },
   notes: `The steps are ${IDS.join(', ')}. Each has a new log, on free ports and in a temporary folder.
 

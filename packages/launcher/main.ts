@@ -10,7 +10,6 @@ import { raise } from '#process/raise';
 import { endWithNpm } from './end-with-npm';
 import { Launcher } from './launcher';
 import { LauncherHost } from './launcher-host';
-import { withNpmOptions } from './npm-options';
 import { PROGRAM, readLauncherSettings } from './options';
 import { withSavedSecondaries } from './saved-secondaries';
 
@@ -29,7 +28,7 @@ void runProcess(start, host);
 async function start(): Promise<RunningService | null> {
   // By default, the nodes of a local cluster log each step of replication.
   const environment = { ...process.env, LOG_REPLICATION: process.env.LOG_REPLICATION || 'true' };
-  const args = await withSavedSecondaries(withNpmOptions(process.argv.slice(2), environment));
+  const args = await withSavedSecondaries(process.argv.slice(2));
   const settings = readLauncherSettings(args, environment);
   if (settings === null) {
     say(usageOf(PROGRAM));
