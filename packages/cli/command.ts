@@ -8,16 +8,7 @@
 
 import type { WriteConcern } from '#client/answers';
 import { RlogClient } from '#client/client';
-import {
-  type Arguments,
-  flag,
-  NPM_ADVICE,
-  option,
-  type Program,
-  readArguments,
-  UsageError,
-  usageOf,
-} from '#process/cli/program';
+import { type Arguments, flag, option, type Program, readArguments, UsageError, usageOf } from '#process/cli/program';
 import type { BaseUnit } from '#process/config/quantities';
 import { wholeNumberField, wrong } from '#process/setting-fields';
 import { type Environment, settingField } from '#process/settings';
@@ -128,8 +119,7 @@ export function defineLocal<Values>(
   const whole = { ...program, options: { ...program.options, ...JSON_OPTION } } as unknown as Program<Whole>;
   const usage = usageOf(whole);
   const start = async (args: readonly string[], host: Host): Promise<number> => {
-    const strayAdvice = adviceOnStrayWord(program.options, host.environment);
-    const parsed = readArguments({ ...whole, strayAdvice }, args, variablesFor(args, host.environment));
+    const parsed = readArguments({ ...whole, strayAdvice: '' }, args, variablesFor(args, host.environment));
     // Null means that the user has asked for help.
     if (parsed === null) {
       await host.write(`${usage}\n`);
@@ -146,16 +136,6 @@ export function defineLocal<Values>(
     return { name, help, hasValue: shows !== null };
   });
   return { does: program.does, usage, options, words, start };
-}
-
-/**
- * Returns the hints for the error about an unexpected operand. The user may have meant a stream, or npm may
- * have consumed an option's name: `npm run rlog list --from 5` passes on only `list 5`.
- */
-function adviceOnStrayWord(options: object, { npm_lifecycle_event: script }: Environment): string {
-  const selectors = ['--stream', '--prefix'].filter((name) => name in options);
-  const naming = selectors.length === 0 ? '' : `; streams are selected with ${selectors.join(' or ')}`;
-  return naming + (script === 'rlog' ? NPM_ADVICE : '');
 }
 
 /**

@@ -3,14 +3,13 @@
  * into a message and an exit code.
  *
  * `PROGRAMS` are the commands that run as separate programs, such as `rlog up`. main.ts starts those itself,
- * so this file only lists and suggests them.
+ * so this file only lists them.
  */
 
 import { debuglog } from 'node:util';
 import { RlogError } from '#client/errors';
 import { withoutCredentials } from '#client/transport/address';
 import { UsageError } from '#process/cli/program';
-import { nearestName } from '#process/nearest';
 import { VERSION } from '#process/version';
 import type { Command } from './command';
 import { APPEND } from './commands/append';
@@ -119,10 +118,7 @@ async function dispatch(args: readonly string[], host: Host): Promise<number> {
   if (name === undefined || name === 'help') return help(args, others[0], host);
   const command = COMMANDS.get(name);
   if (command === undefined) {
-    const near = nearestName(name, [...PROGRAMS.keys(), ...COMMANDS.keys()]);
-    host.printToStderr(
-      `rlog: there is no command ${withoutCredentials(name)}; ${near === null ? 'see rlog --help' : `did you mean ${near}?`}`,
-    );
+    host.printToStderr(`rlog: there is no command ${withoutCredentials(name)}; see rlog --help`);
     return EXIT.usage;
   }
   return command.start(others, host);

@@ -14,7 +14,6 @@ import { urlOf } from '#client/transport/address';
 import { option } from '#process/cli/program';
 import { CredentialFile, decodeText } from '#process/credential-file';
 import { fileReason } from '#process/file-error';
-import { nearestName } from '#process/nearest';
 import { pathField, textField, tokenField, tokenIn, wrong } from '#process/setting-fields';
 import { type Environment, settingField } from '#process/settings';
 import { readContexts, type SavedContext } from './contexts';
@@ -116,8 +115,7 @@ async function contextNamed(name: string | null, environment: Environment): Prom
   if (wanted === null) return null;
   const found = contexts.get(wanted);
   if (found !== undefined) return found;
-  const near = nearestName(wanted, [...contexts.keys()]);
-  throw new WrongUse(`there is no context ${wanted}; ${near === null ? 'see rlog context' : `did you mean ${near}?`}`);
+  throw new WrongUse(`there is no context ${wanted}; see rlog context`);
 }
 
 function followToken(file: string): () => string {

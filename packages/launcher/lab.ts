@@ -109,7 +109,7 @@ async function serve(values: Values): Promise<number> {
     return 0;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
-    process.stderr.write(`Port ${port} is taken, perhaps by another lab: choose one with --port.\n`);
+    process.stderr.write(`Port ${port} is taken: choose one with --port.\n`);
     return 1;
   }
 }

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineProgram } from '#process/cli/program';
 import { runProgram, terminate } from '#process/cli/run-program';
-import { nearestName } from '#process/nearest';
 import { ROOT } from '../build';
 import { putBetween } from '../page';
 import { api } from './api';
@@ -89,11 +88,7 @@ void runProgram(
   PROGRAM,
   async ({ operands }) => {
     const unknown = operands.filter((name) => !PAGES.has(name));
-    for (const name of unknown) {
-      const near = nearestName(name, NAMES);
-      const hint = near === null ? `there are ${NAMES.join(', ')}` : `did you mean ${near}?`;
-      process.stderr.write(`no page is named ${name}; ${hint}\n`);
-    }
+    for (const name of unknown) process.stderr.write(`no page is named ${name}; there are ${NAMES.join(', ')}\n`);
     if (unknown.length > 0) return 2;
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
     for (const name of operands.length === 0 ? ['readme'] : operands) await write(name);

@@ -51,12 +51,8 @@ test('a program in TypeScript runs in the same process, with its own arguments a
   expect(ended).toEqual({ status: 7, stdout: `${pid} ${program} --a\n`, stderr: '' });
 });
 
-test.each([
-  [['dockr'], 'no page is named dockr; did you mean docker?\n'],
-  [
-    ['x'],
-    'no page is named x; there are readme, tutorial, guide, tour, api, cli, docker, operations, console, lab, pictures\n',
-  ],
-])('npm run transcript refuses the unknown page %j', (args, stderr) => {
-  expect(run(ROOT, ['tools/transcripts/main.ts', ...args])).toMatchObject({ status: 2, stdout: '', stderr });
+test('npm run transcript refuses an unknown page', () => {
+  const stderr =
+    'no page is named x; there are readme, tutorial, guide, tour, api, cli, docker, operations, console, lab, pictures\n';
+  expect(run(ROOT, ['tools/transcripts/main.ts', 'x'])).toMatchObject({ status: 2, stdout: '', stderr });
 });

@@ -136,12 +136,13 @@ rlog: the call was aborted. It may be in the log. To retry safely: --id a
 
 describe('wrong use ends with 2', () => {
   it.each([
-    [['apend', 'a'], 'did you mean append?'],
+    [['apend', 'a'], 'there is no command apend; see rlog --help'],
     [['append', 'a', 'b'], 'one message at most'],
     [['append', 'a', '--w', '0'], '--w must be a positive integer'],
     [['append', '--id', 'a'], '--id is for one message'],
+    [['list', 'order-1'], 'order-1 is not an option\n'],
     [['get', 'x'], '"x" is not a seq'],
-    [['list', '--form', '1'], 'unknown option --form; did you mean --from?'],
+    [['list', '--form', '1'], 'unknown option --form'],
     [['list', '--url', 'ftp://a'], '--url must be http'],
     [['list', '--token-file', '/none'], 'the token file /none cannot be read: there is no such file or folder'],
     [['members', 'kill'], '"kill" is not one of list'],
@@ -156,7 +157,6 @@ describe('wrong use ends with 2', () => {
     [['bench'], 'add --yes'],
     [['completion', 'tcsh'], '"tcsh" is not one of bash, zsh, fish'],
     [['stop'], 'the name of a node is needed'],
-    [['upp'], 'did you mean up?'],
     [[], 'rlog COMMAND'],
   ])('%j', async (args, said) => {
     const { code, complaints } = await run(args, { environment: { RLOG_URL: services[1].url } });
@@ -196,16 +196,6 @@ describe('an option that is given twice', () => {
 it('wrong use is answered in two lines, so that the error stays in sight', async () => {
   const { complaints } = await run(['append', '--bogus']);
   expect(complaints).toBe('unknown option --bogus\n--help shows how it is used.\n');
-});
-
-it.each([
-  ['list', {}, '; streams are selected with --stream or --prefix'],
-  ['streams', {}, '; streams are selected with --prefix'],
-  ['status', {}, ''],
-  ['status', { npm_lifecycle_event: 'rlog' }, '; with npm, options come after a "--"'],
-])('a stray word after %s in the environment %j gets the advice "%s"', async (command, environment, advice) => {
-  const { complaints } = await runRlog([command, 'order-1'], { environment });
-  expect(complaints.split('\n')[0]).toBe(`order-1 is not an option${advice}`);
 });
 
 it('a node that wants a token is answered with how rlog takes one', async () => {

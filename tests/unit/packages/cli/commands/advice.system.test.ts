@@ -55,32 +55,11 @@ function adviceIn({ code, complaints }, advice) {
 const printed = (out) => ({ code: 0, out: expect.stringMatching(out) });
 
 describe('the advice on arguments', () => {
-  it.each([
-    ['lst', 'lst'],
-    ['list --limt 1', '--limt'],
-    ['list --context prd', 'prd'],
-  ])('corrects the typo in %s', async (command, typo) => {
-    const { url, fill } = await startLog();
-    await fill('a');
-    const world = { environment: { HOME: folder } };
-    await run(`context add prod --url ${url}`, world);
-    await run('context use prod', world);
-    const meant = adviceIn(await run(command, world), /did you mean (\S+)\?/);
-    expect(await run(command.replace(typo, meant), world)).toMatchObject(printed(/^1\ta\t/));
-  });
-
   it('appends a message that begins with a dash, although options follow it', async () => {
     const { rlog, log } = await startLog();
     adviceIn(await rlog('append -100 --stream s'), /move it to the end and put -- before it/);
     expect(await rlog('append --stream s -- -100')).toMatchObject({ code: 0 });
     expect(await log.get(1)).toMatchObject({ message: '-100', stream: 's' });
-  });
-
-  it.each(['--stream', '--prefix'])('makes a stray word the value of %s', async (option) => {
-    const { rlog, fill } = await startLog();
-    await fill('a');
-    adviceIn(await rlog('list s'), new RegExp(`streams are selected with .*${option}`));
-    expect(await rlog(`list ${option} s`)).toMatchObject(printed(/^1\ta\t/));
   });
 
   it('stores U+FFFD from standard input or an import', async () => {

@@ -158,7 +158,7 @@ it('says what is wrong', async () => {
     expect.stringContaining('is not a valid name'),
   ]);
   await context('add', 'prod', '--url', 'http://a');
-  await expect(target({ '--context': 'prd' })).rejects.toThrow('did you mean prod?');
+  await expect(target({ '--context': 'prd' })).rejects.toThrow('there is no context prd; see rlog context');
   writeFileSync(join(home, '.config/rlog/contexts.json'), '{');
   expect(await complaint()).toEqual([2, expect.stringContaining('fix or delete the file')]);
 });
