@@ -123,13 +123,6 @@ export class HttpServer {
    * logged only once in that period.
    */
   private isFull = false;
-  /**
-   * The `Rlog-Call` headers of the open requests. With that header a client gives its request a name. The
-   * client can later list such names in `Rlog-Roll-Call`, and the response's `Rlog-Calls` tells which of
-   * those requests are open here. A client behind a load balancer thus learns that the node with its request
-   * is alive. Only the client of release 0.6.0 uses these headers.
-   */
-  private readonly calls = new Set<string>();
 
   constructor(
     private readonly logger: Logger,
@@ -212,14 +205,7 @@ export class HttpServer {
   private watchResponse(response: ServerResponse): void {
     const { socket } = response.req;
     this.pending.set(socket, (this.pending.get(socket) ?? 0) + 1);
-    const { 'rlog-call': call, 'rlog-roll-call': asked } = response.req.headers;
-    if (typeof call === 'string') this.calls.add(call);
-    const open = typeof asked === 'string' ? asked.split(',').filter((name) => this.calls.has(name)) : null;
-    if (open !== null) response.setHeader('Rlog-Calls', open.join() || 'none');
-    response.on('close', () => {
-      this.calls.delete(call as string);
-      this.recordAnswered(socket);
-    });
+    response.on('close', () => this.recordAnswered(socket));
     // A response has no socket while it is queued behind the response to an earlier pipelined request. If the
     // connection is lost, Node emits no `close` for such a response, so `closeWithConnection` does that.
     if (response.socket === null) closeWithConnection(response);

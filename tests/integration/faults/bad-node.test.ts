@@ -310,20 +310,6 @@ const FOLLOWERS: Record<
   );
 
   test(
-    'a node answers the roll call of a client of 0.6.0',
-    onShared(
-      () => cluster,
-      async () => {
-        const { url } = cluster.master;
-        const tail = await fetch(`${url}/messages`, { headers: { Accept: 'text/event-stream', 'Rlog-Call': 'a.1' } });
-        const { headers } = await fetch(`${url}/livez`, { headers: { 'Rlog-Roll-Call': 'a.1,a.2' } });
-        await tail.body?.cancel();
-        expect(headers.get('Rlog-Calls')).toBe('a.1');
-      },
-    ),
-  );
-
-  test(
     'an append succeeds through a gateway that holds each one back, while other calls are quick',
     onShared(
       () => cluster,
