@@ -34,11 +34,9 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
   const highest = (field: 'epoch' | 'applied' | 'commit') => Math.max(0, ...live.map(({ report }) => report[field]));
   const ageOf = (ms: number) => Math.max(0, nowMs - localTime(ms, leading));
   const names = namesOf(known, live, master);
-  const setup = master?.setup ?? live.find(({ report }) => report.setup !== undefined)?.report.setup;
+  const setup = (master ?? live[0]?.report)?.setup;
   // A client may send copies of a request, so several requests can wait for one entry.
-  const requests = master?.waiting ?? [];
-  const waiting = appendsAmong(requests);
-  const copies = requests.length - waiting.length;
+  const waiting = appendsAmong(master?.waiting ?? []);
   return {
     atMs: nowMs,
     log: master?.log ?? live.find(({ report }) => report.log !== null)?.report.log ?? null,
@@ -52,8 +50,7 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     closed: (leading ?? masters[0])?.report.closed ?? (leading === null ? NO_MASTER : null),
     exposure: master === null ? null : exposureOf(master, ageOf),
     waiting: waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })),
-    // Older releases lack `waitingEntries`, so their count of requests is used, without the known copies.
-    waitingCount: master === null ? 0 : (master.waitingEntries ?? master.waitingCount - copies),
+    waitingCount: master?.waitingEntries ?? 0,
     answered: master?.answered ?? [],
     servedBy: known.from,
     defaultW: (master ?? lastMaster(known))?.defaultW ?? null,

@@ -2,7 +2,7 @@
  * Implements `LogReader` over a node's HTTP API. Entries are streamed as NDJSON, so that the page never
  * buffers a whole response of them.
  */
-import { capitalLabel, nodeLabel } from '#protocol/node-label';
+import { nodeLabel } from '#protocol/node-label';
 import { matchesByReading } from '../model/local-filter';
 import {
   type ConsumerInfo,
@@ -89,8 +89,6 @@ export class HttpReader implements LogReader {
       if (response.ok) return { items: (await response.json()) as Item[], headers: response.headers };
       const answer = answerOf(response, await response.text());
       if (answer.status === 410) throw Refusal.trimmed((answer.body as { readonly first: number }).first);
-      if (answer.status === 404)
-        throw new Refusal(`${capitalLabel(this.node)} runs an earlier release, which cannot list ${what}. Upgrade it.`);
       throw new Refusal(`Cannot list the ${what} of ${nodeLabel(this.node)}: ${detailOf(answer)}`);
     } catch (error) {
       throw this.refusalOf(error);
@@ -103,38 +101,20 @@ export class HttpReader implements LogReader {
   }
 
   /**
-   * Handles a filtered read that the node has not served, by filtering in the browser instead. There are two
-   * cases:
-   *
-   * - The read reaches the trimmed part of a stream (410).
-   * - The node runs an earlier release without partial scans. It rejects the parameter `partial`, or answers
-   *   without `Rlog-Next`. The browser then applies only the filter `positions`, which hides the bookkeeping
-   *   of consumers, and refuses the other filters.
-   *
-   * Any other error response is thrown as a `Refusal`.
+   * Handles a filtered read that the node has not served, by filtering in the browser instead. That is needed
+   * if the read reaches the trimmed part of a stream (410), or if a proxy has dropped `Rlog-Next`. Any other
+   * error response is thrown as a `Refusal`.
    */
   private async *filterInPage(
     query: ReadQuery,
     filter: EntryFilter,
     response: Response,
   ): AsyncIterable<Entry | ScanEnd> {
-    if (response.ok) await response.body?.cancel();
-    const answer = response.ok ? null : answerOf(response, await response.text());
-    const errors = (answer?.body as { readonly errors?: readonly Record<'path' | 'message', string>[] } | null)?.errors;
-    const isOldRelease = answer === null || errors?.some(({ path }) => path === 'partial') === true;
-    // A node that knows the parameter `header` rejects a bad value with "must …". Any other error about
-    // `header` means that the node does not know the parameter.
-    const isHeaderUnknown = errors?.some(({ path, message }) => path === 'header' && !message.startsWith('must '));
-    if (filter.header !== undefined && (isOldRelease || isHeaderUnknown))
-      throw new Refusal(
-        `${capitalLabel(this.node)} runs an earlier release, which cannot filter by header. Upgrade it.`,
-      );
-    if (isOldRelease && (filter.prefix ?? filter.type) !== undefined)
-      throw new Refusal(
-        `${capitalLabel(this.node)} runs an earlier release, which cannot filter by prefix or type. Upgrade it.`,
-      );
-    if (!isOldRelease && answer.status !== 410)
+    if (!response.ok && response.status !== 410) {
+      const answer = answerOf(response, await response.text());
       throw new Refusal(`Cannot read from ${nodeLabel(this.node)}: ${detailOf(answer)}`);
+    }
+    await response.body?.cancel();
     yield* matchesByReading(this, query, filter);
   }
 

@@ -81,10 +81,8 @@ export interface ConsumerInfo {
   readonly position: number;
   readonly lag: number;
   readonly lagExact: boolean;
-  /**
-   * The age of the consumer's oldest unhandled entry, or null if it is unknown. Nodes up to 0.5.0 omit it.
-   */
-  readonly waitingMs?: number | null;
+  /** The age of the consumer's oldest unhandled entry, or null if it is unknown. */
+  readonly waitingMs: number | null;
   readonly trimmed: boolean;
   readonly active: boolean | null;
 }

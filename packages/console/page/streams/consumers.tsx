@@ -92,7 +92,7 @@ function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
 
 /** Shows how long the consumer's oldest unhandled entry has waited, and what is wrong, if anything. */
 export function Waiting({ consumer }: { readonly consumer: ConsumerInfo }) {
-  const { waitingMs = null } = consumer;
+  const { waitingMs } = consumer;
   const trouble = troubleOf(consumer);
   const age = ageText(waitingMs);
   return trouble === null ? <span>{age}</span> : <strong class="stalled">{`${age}, ${trouble}`}</strong>;

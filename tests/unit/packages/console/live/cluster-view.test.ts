@@ -29,14 +29,12 @@ test('times of the master are told by the clock of the browser', () => {
   expect(view.exposure?.oldestMs).toBe(200);
 });
 
-test.each([
-  ['counts entries', { waitingCount: 120, waitingEntries: 60 }, 60],
-  ['is of 0.7.0', { waitingCount: 3 }, 2],
-])('an append and its copy are one row, if the master %s', (_, counts, waitingCount) => {
+test('an append and its copy are one row', () => {
+  const counts = { waitingCount: 120, waitingEntries: 60 };
   const wait = (seq, sinceMs) => ({ seq, id: `id ${seq}`, w: 3, acks: ['master'], sinceMs });
   const report = masterReport({ waiting: [wait(5, 100), wait(6, 200), wait(5, 900)], ...counts });
   const view = clusterView(knownState({ master: { report, ...LIVE } }), RECEIVED_MS);
-  expect(view).toMatchObject({ waiting: [wait(5, RECEIVED_MS - 900), wait(6, RECEIVED_MS - 800)], waitingCount });
+  expect(view).toMatchObject({ waiting: [wait(5, RECEIVED_MS - 900), wait(6, RECEIVED_MS - 800)], waitingCount: 60 });
 });
 
 test('a master that dies leads no more, keeps its positions, and nothing is appended', () => {
@@ -154,7 +152,6 @@ test("the default write concern is the newest master's, also during an election"
   const next = { report: masterReport({ epoch: 3, leader, defaultW: 'majority' }), ...LIVE };
   expect(defaultOf({ master: former })).toBe(2);
   expect(defaultOf({ master: former, 'secondary-1': next })).toBe('majority');
-  // An earlier release does not report it.
   expect(defaultOf({})).toBeNull();
 });
 

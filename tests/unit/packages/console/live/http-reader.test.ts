@@ -34,7 +34,7 @@ test.each([
 describe('a filter', () => {
   const lines = [{ seq: 2, position: 1 }, { seq: 1 }].map((entry) => `${JSON.stringify({ ...entry, message: '' })}\n`);
   const plain = () => new Response(lines.join(''));
-  const refusing = () => Response.json({ errors: [{ path: 'partial' }] }, { status: 400 });
+  const refusing = () => Response.json({ detail: 'prefix: must be a name' }, { status: 400 });
 
   async function matchesFrom(filtered: () => Response, filter: object, query = {}) {
     jest
@@ -55,12 +55,13 @@ describe('a filter', () => {
     expect(await matchesFrom(() => new Response(line(1), { headers }), { type: 't' })).toEqual([10, { next }]);
   });
 
-  test.each([
-    ['refuses', refusing],
-    ['ignores', plain],
-  ])('that an earlier release %s fails, unless it only hides positions', async (_, answer) => {
-    expect(await matchesFrom(answer, { positions: false })).toEqual([1, { next: 'none' }]);
-    await expect(matchesFrom(answer, { prefix: 'a', positions: false })).rejects.toThrow(/earlier release.*Upgrade/);
+  test('is applied in the page if a proxy drops Rlog-Next', async () => {
+    expect(await matchesFrom(plain, { positions: false })).toEqual([1, { next: 'none' }]);
+    expect(await matchesFrom(plain, { prefix: 'a' })).toEqual([{ next: 'none' }]);
+  });
+
+  test('that the node refuses fails with its reason', async () => {
+    await expect(matchesFrom(refusing, { prefix: 'a b' })).rejects.toThrow('prefix: must be a name');
   });
 
   test('of a partly trimmed stream is applied to its retained entries', async () => {

@@ -39,6 +39,7 @@ export function masterReport(said: Partial<MasterReport> = {}): MasterReport {
     foreign: [],
     waiting: [],
     waitingCount: 0,
+    waitingEntries: 0,
     answered: [],
     ...said,
   };
@@ -52,6 +53,7 @@ export function secondaryReport(id: string, said: Partial<SecondaryReport> = {})
     status: 'ok',
     buffered: [],
     isCatchingUp: false,
+    duplicates: 0,
     differsAt: null,
     faults: null,
     ...said,
