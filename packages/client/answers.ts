@@ -73,9 +73,9 @@ export interface ConsumerInfo {
   readonly lagExact: boolean;
   /**
    * The age of the oldest unprocessed entry in milliseconds, 0 if there is none, or null if the age is not
-   * known yet. Nodes up to 0.5.0 omit this member.
+   * known yet.
    */
-  readonly waitingMs?: number | null;
+  readonly waitingMs: number | null;
   /** Whether a trim has deleted entries after `position` that may have been the consumer's input. */
   readonly trimmed: boolean;
   /**
@@ -114,16 +114,13 @@ export interface BulkReceipt {
   /** The number of entries. Checks do not count. */
   readonly count: number;
   /**
-   * The last version that the append gave to each stream. It is absent if no stream was written, if a
-   * stream's entries were trimmed, or if the master runs an earlier release.
+   * The last version that the append gave to each stream. It is absent if no stream was written, or if a
+   * stream's entries were trimmed.
    */
   readonly versions?: Readonly<Record<string, number>>;
   /** The id of the last entry, or '' if the list was empty. */
   readonly id: string;
-  /**
-   * The epoch of the last entry. It is absent if that entry was trimmed, or if the master runs an earlier
-   * release.
-   */
+  /** The epoch of the last entry. It is absent if that entry was trimmed. */
   readonly epoch?: number;
   /** The time of the entries, in ISO 8601. Only receipts from `update()` or a `Writer` can have it. */
   readonly ts?: string;
@@ -197,8 +194,8 @@ export interface Health {
   /** `ok`, or a word for the node's condition, such as `degraded`, `read-only` or `catching-up`. */
   readonly status: string;
   readonly epoch: number;
-  /** The seq of the first retained entry. Nodes of earlier releases omit it. */
-  readonly first?: number;
+  /** The seq of the first retained entry. */
+  readonly first: number;
   /**
    * The seq of the last entry in the master's log. A secondary reports the head that the master last
    * announced.
@@ -220,10 +217,7 @@ export interface Health {
    * The source of the last scrub's reads. `page-cache` means that the scrub could not bypass the page cache.
    */
   readonly scrubSource?: 'disk' | 'page-cache';
-  /**
-   * A fingerprint of the grants that the node enforces, or null if it has none. Nodes up to 0.7.0 omit this
-   * member.
-   */
-  readonly grants?: string | null;
+  /** A fingerprint of the grants that the node enforces, or null if it has none. */
+  readonly grants: string | null;
   readonly [more: string]: unknown;
 }

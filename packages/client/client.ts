@@ -365,8 +365,7 @@ export class RlogClient {
       if (replication.committed) this.own.markReported(position);
       return replication;
     } catch (error) {
-      // A master of an earlier release answers 404 for a lost entry whose seq is still free.
-      if (isRefusal(error, 'other-history') || isRefusal(error, 'not-found')) this.own.markReported(position);
+      if (isRefusal(error, 'other-history')) this.own.markReported(position);
       throw error;
     }
   }

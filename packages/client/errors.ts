@@ -344,19 +344,3 @@ function isOfAnotherCopy(value: unknown, name: string): boolean {
     names.push(at.constructor?.name);
   return names.includes(name) && names.includes('RlogError');
 }
-
-const OUTDATED = 'this node is of an earlier release';
-
-/**
- * Returns the refusal of a node whose release lacks a feature. Another node may have the feature, so
- * transport/nodes.ts tries the next address for a read.
- * @param lacks completes the sentence "this node does not …"
- */
-export function outdatedError({ problem }: RefusedError, lacks: string): RefusedError {
-  return new RefusedError({ ...problem, detail: `${OUTDATED} and does not ${lacks}: upgrade it` });
-}
-
-/** Returns whether `outdatedError` has built this error. */
-export function isOutdatedNode(error: RlogError): boolean {
-  return error instanceof RefusedError && error.problem.detail?.startsWith(OUTDATED) === true;
-}

@@ -156,7 +156,8 @@ class Store implements RlogEventStore {
       throw new ExpectedVersionConflictError(BigInt(version), expected ?? NO_CONCURRENCY_CHECK);
     });
     const knownVersion = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;
-    // A master of an earlier release does not report the version, so the last entry is read back.
+    // A repeated append has no `versions` if a trim has deleted some of its entries, so the last entry is
+    // read back.
     const version = knownVersion ?? (await client.get(receipt, { timeoutMs }))?.version;
     if (version === undefined) throw new Error(`the events are stored in "${stream}", but their version is unknown`);
     return appended({ version, seq: receipt.last }, version === lines.length);
@@ -292,7 +293,7 @@ export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadE
   const { id, seq, stream, version = 0, type, headers, message } = entry;
   const recorded = { streamName: stream, streamPosition: BigInt(version), globalPosition: BigInt(seq) };
   try {
-    // A stored `checkpoint` is dropped. Releases up to 0.5.0 kept the checkpoint that an event had in another
+    // A stored `checkpoint` is dropped. A log may hold events with the checkpoint that they had in another
     // store, and an Emmett reactor would skip events because of it.
     const { checkpoint: _, ...own } = {
       ...(parseStored(headers?.[METADATA_HEADER] ?? '{}', 'the metadata') as { checkpoint?: unknown }),

@@ -1,4 +1,4 @@
-/** The lists of streams and consumers on real nodes: with tokens, a failover, a trim, a restore and a rollback. */
+/** The lists of streams and consumers on real nodes: with tokens, a failover, a trim and a restore. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,14 +7,12 @@ import { RlogClient } from '#client/client';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
-import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
-import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const NAMES = Array.from({ length: 250 }, (_, at) => `order-${at}`);
 const MAJORITY = { w: 'majority' };
 const position = (stream, seq) => ({ stream, expectedVersion: 0, position: seq, message: '{"prefix":"order-"}' });
-const orders = (message = 'm') => NAMES.map((stream) => ({ stream, message }));
+const orders = () => NAMES.map((stream) => ({ stream, message: 'm' }));
 
 async function rlog(node, ...args) {
   const ran = await runRlog(args, { environment: { RLOG_URL: node.url } });
@@ -90,77 +88,6 @@ it(
     }
   }),
 );
-
-needing('the full Git history')(
-  'consumers that ran during a rollback to 0.4.0 are found after the next upgrade',
-  () => {
-    const former = buildNodesOf('92c4f64e');
-    let isRolledBack = false;
-    const distOf = () => (isRolledBack ? former : join(__dirname, '../../dist'));
-    return onCluster({ secondaries: [], distOf }, async (cluster) => {
-      for (const name of ['before', 'during']) {
-        isRolledBack = name === 'during';
-        const node = await cluster.start();
-        const log = new RlogClient({ urls: [node.url] });
-        // Enough for a checkpoint at the shutdown.
-        await log.appendMany([position(name, 0), ...orders('x'.repeat(20_000))], MAJORITY);
-        if (isRolledBack) {
-          await expect(log.consumers()).rejects.toThrow(/does not list consumers: upgrade it/);
-          await expect(all(log.read({ headers: { a: 'b' } }))).rejects.toThrow(/header: upgrade it/);
-        }
-        await node.stop();
-      }
-      isRolledBack = false;
-      const log = new RlogClient({ urls: [(await cluster.start()).url] });
-      expect(await log.consumers()).toMatchObject([{ name: 'before' }, { name: 'during' }]);
-    })();
-  },
-);
-
-needing('the full Git history')('lists and header filters skip a node of 0.4.0', () => {
-  const former = buildNodesOf('92c4f64e');
-  const distOf = (id) => (id === 'master' ? join(__dirname, '../../dist') : former);
-  return onCluster({ secondaries: ['secondary-1'], distOf }, async (cluster) => {
-    const master = await cluster.start();
-    const log = () => new RlogClient({ urls: [cluster.node('secondary-1').url, master.url] });
-    await log().appendMany([{ message: '', headers: { a: 'b' } }, position('mailer', 0)], { w: 'all' });
-    expect(await log().consumers()).toMatchObject([{ name: 'mailer' }]);
-    expect(await all(log().streams())).toMatchObject([{ stream: 'mailer' }]);
-    expect(await all(log().read({ headers: { a: 'b' } }))).toMatchObject([{ seq: 1 }]);
-  })();
-});
-
-needing('the full Git history')('trimmed and retired consumers work with nodes and clients of 0.5.0', () => {
-  const [current, former] = [join(__dirname, '../../dist'), buildNodesOf('f943f7ec')];
-  let dist = current;
-  return onCluster({ secondaries: [], distOf: () => dist }, async (cluster) => {
-    let node = await cluster.start();
-    const log = (Client = RlogClient) => new Client({ urls: [node.url] });
-    const restartAs = async (build) => {
-      await node.stop();
-      dist = build;
-      node = await cluster.start();
-    };
-    await log().appendMany([position('overtaken', 0), ...orders('x'.repeat(20_000))], MAJORITY);
-    await log().appendMany([position('retired', 250)], MAJORITY);
-    await rlog(node, 'trim', '200', '--yes');
-    await restartAs(former);
-    await rlog(node, 'consumer', 'retire', 'retired');
-    expect((await rlog(node, 'consumers')).out).toMatch(/^retired\t250\t.*\t\?\n$/);
-    await restartAs(current);
-    const old = log(buildClientBeside(former));
-    expect(await old.consumers()).toMatchObject([{ name: 'overtaken', input: { prefix: 'order-' }, trimmed: true }]);
-    const seqs = [];
-    const consumer = old.consume(
-      'retired',
-      { prefix: 'order-' },
-      (batch) => void seqs.push(...batch.map(({ seq }) => seq)),
-    );
-    await consumer.caughtUp();
-    await consumer.stop();
-    expect([seqs, await old.consumers()]).toMatchObject([[251], [{ name: 'overtaken' }, { name: 'retired' }]]);
-  })();
-});
 
 it(
   'the lists need a token that may read',

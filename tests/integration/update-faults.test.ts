@@ -1,46 +1,11 @@
-/** `update` against a master of the last release, and against a log that has lost its majority. */
+/** `update` against a log that has lost its majority. */
 
 import { startLog } from 'replicated-log/testing';
 import { RlogClient } from '#client/index';
-import { getRlogEventStore } from '#emmett/event-store';
-import { needing } from '#tests/support/requirements';
 import { SUM } from '../support/client/target';
-import { brokerUrl, onCluster } from '../support/real/cluster';
-import { buildNodesOf } from '../support/real/release-build';
+import { brokerUrl } from '../support/real/cluster';
 
 const ADDING = { ...SUM, streams: ['a'], decide: () => [{ stream: 'a', message: '1' }] };
-
-needing('the full Git history')(
-  'at a master of 0.3.0, updates work as they did, and checks and snapshots work after the advised upgrade',
-  () => {
-    const former = buildNodesOf('c9158b94');
-    return onCluster({ distOf: () => former }, async (cluster) => {
-      const log = new RlogClient({ urls: [(await cluster.start()).url] });
-      const upgrade = { stored: false, message: expect.stringContaining('upgrade') };
-      expect(await log.update({ ...ADDING, id: 'once' })).toMatchObject({ states: { a: 1 } });
-      expect(await log.update({ ...ADDING, id: 'once' })).toMatchObject({ repeated: true, states: { a: 1 } });
-      expect(await log.update({ ...ADDING, id: 'idle', decide: () => [] })).toMatchObject({ repeated: false });
-      const both = { ...ADDING, streams: ['a', 'b'] };
-      await expect(log.update(both)).rejects.toMatchObject(upgrade);
-      const { snapshots: start, versions } = await log.update({ ...both, allowUnchecked: true });
-      expect(versions).toEqual({ a: 2, b: 0 });
-      await expect(log.update({ ...both, start, allowUnchecked: true })).rejects.toMatchObject(upgrade);
-      const timing = { ...ADDING, evolve: (_, { ts }) => ts };
-      const timed = await log.update(timing);
-      expect(() => timed.states).toThrow('upgrade it');
-      const appended = await getRlogEventStore(log).appendToStream('a', [{ type: 'Added', data: {} }]);
-      expect(appended.nextExpectedStreamVersion).toBe(4n);
-
-      await cluster.upgrade(['master']);
-      await cluster.ready(cluster.master);
-      expect((await log.update(timing)).states).toEqual({ a: (await log.get(5)).ts });
-      await cluster.upgrade(cluster.secondaryIds);
-      await cluster.ready(cluster.master);
-      expect((await log.update(both)).versions).toEqual({ a: 6, b: 0 });
-      expect((await log.update({ ...both, start, allowUnchecked: true })).versions).toEqual({ a: 7, b: 0 });
-    })();
-  },
-);
 
 it('without a majority, an update ends, and so do those that wait for their turn', async () => {
   const started = await startLog({ amqpUrl: brokerUrl() });

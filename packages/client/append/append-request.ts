@@ -28,8 +28,7 @@ const REFUSED_PAUSE_MS = 1_000;
  *
  * - `true`: the whole body is one bulk append.
  * - `false`: each line is a separate append of one entry.
- * - `lines`: each line is a separate append, and may be a bulk append. A master of an earlier release refuses
- *   such a request as a whole.
+ * - `lines`: each line is a separate append, and may be a bulk append.
  */
 export type Form = 'true' | 'false' | 'lines';
 

@@ -41,9 +41,9 @@ import { isDenial, mayDifferOnRetry } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
 import { CallToken, TokenChanges } from './call-token';
-import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
+import { type BulkLine, isCheck } from './check-lines';
 import { Gathering } from './gathering';
-import { deriveToken, Holds, holdsHeader, type ParsedToken, parseToken } from './holds';
+import { deriveToken, Holds, type ParsedToken, parseToken } from './holds';
 import type { OwnEntries } from './own-entries';
 import {
   type AppendContent,
@@ -170,12 +170,8 @@ export class Appender {
     if (lines.length === 0) return this.appendNothing(options);
     const { body, ids, hasGivenId } = this.encode(lines);
     const content = { body, isBulk: true, count: lines.length, options: { ...options }, holds };
-    const hasChecks = ids.length < lines.length;
     return this.enqueue(content, ids, hasGivenId).receipt.then(
       (receipt) => ({ ...receipt, id: ids.at(-1) }) as BulkReceipt,
-      (error: unknown) => {
-        throw hasChecks && lacksChecks(error, lines) ? withUpgradeAdvice(error) : error;
-      },
     );
   }
 
@@ -356,12 +352,9 @@ export class Appender {
     return Math.max(since + APPEND_HOLD_MS, last.sentAt + REQUEST_GAP_MS_MIN);
   }
 
-  /**
-   * Whether requests may overlap before the hold has passed. `takesLines` is false for a while after a master
-   * of an older release has refused a request with `atomic=lines`.
-   */
+  /** Whether requests may overlap before the hold has passed. */
   private get isEager(): boolean {
-    return this.lastResult === 'delivered' && !this.isFailStop && this.gathering.takesLines;
+    return this.lastResult === 'delivered' && !this.isFailStop;
   }
 
   private mayOverlap(last: AppendRequest): boolean {
@@ -448,10 +441,9 @@ export class Appender {
     // If the request was recalled meanwhile, its calls have already been queued again.
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
-    // The master may have refused the request as too large, or for `atomic=lines`. `learnFrom` then adapts
-    // the later requests, and the calls are sent again without using up their retry budgets.
-    const needsOtherSizeOrForm = this.gathering.learnFrom(failure, request);
-    if (needsOtherSizeOrForm) {
+    // The master may have refused the request as too large. `learnFrom` then adapts the later requests, and
+    // the calls are sent again without using up their retry budgets.
+    if (this.gathering.learnFrom(failure, request)) {
       this.failedAt = this.nodes.clock.now();
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
@@ -498,11 +490,12 @@ export class Appender {
     holds.add(this.newestToken);
     for (const { content } of appends) holds.add(content.holds);
     const { tokens } = holds;
-    // A master of an earlier release ignores `Rlog-Holds`, and compares only this seq and epoch.
+    // The master compares this seq and epoch too. They guard the append if `newest` has no token, or if a
+    // proxy drops `Rlog-Holds`.
     const follows = this.newest ?? tokens[0];
     if (follows !== undefined && follows.seq > 0) parts.push(`seq=${follows.seq}`, `epoch=${follows.epoch}`);
     const text = tokens.map(({ text }) => text).join(', ');
-    return { 'Rlog-Order': parts.join(', '), ...(text !== '' && { [holdsHeader()]: text }) };
+    return { 'Rlog-Order': parts.join(', '), ...(text !== '' && { 'Rlog-Holds': text }) };
   }
 
   private succeed(append: PendingAppend, receipt: Receipt | BulkReceipt, request: AppendRequest): void {

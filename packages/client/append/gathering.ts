@@ -9,10 +9,6 @@
  *
  * - A request in which a small bulk append travels as one line, beside other appends.
  * - A request that overlaps another, unless it is one large bulk append.
- *
- * A master of an earlier release refuses that form. The refusal is intended, because such a master might
- * otherwise split a bulk append, or store a request that has overtaken another. For a while after the
- * refusal, each bulk append is sent alone, and every request is held.
  */
 
 import { RefusedError, type RlogError } from '../errors';
@@ -47,11 +43,6 @@ const OVERLAP_SIZE_DIVISOR = 16;
  * least this many requests must therefore reach the master directly before requests overlap again.
  */
 const DIRECT_REQUESTS_MIN = 16;
-/**
- * After a master has refused `atomic=lines`, the client avoids that form for this long. It then tries the
- * form again, to notice an upgrade of the master.
- */
-const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Gathering {
   /** `size.lengthMax` is the *size limit* of a request with several appends, in UTF-16 code units. */
@@ -62,15 +53,6 @@ export class Gathering {
    * to recover.
    */
   window: number = INITIAL_WINDOW;
-  /** The time until which the master is assumed to refuse `atomic=lines`, by `performance.now()`. */
-  private oldMasterUntil = 0;
-
-  /**
-   * Whether requests may use `atomic=lines`. It is false for a while after a master has refused that form.
-   */
-  get takesLines(): boolean {
-    return this.oldMasterUntil <= performance.now();
-  }
 
   /**
    * Returns how many appends at the start of `queue` form the next request, which is at least one. If only a
@@ -79,8 +61,7 @@ export class Gathering {
    */
   countOf(queue: readonly PendingAppend[], mayBeOverlapped: boolean): number {
     const first = queue[0] as PendingAppend;
-    const { takesLines } = this;
-    if (!this.canTravelAsLine(first, takesLines)) return 1;
+    if (!this.canTravelAsLine(first)) return 1;
     const lengthMax = this.size.lengthMax / (mayBeOverlapped ? OVERLAP_SIZE_DIVISOR : 1);
     // `fitInto` chooses the lines that the append will send, and so sets its `length` and `lineCount`. It
     // returns false if some lines are left for a later request.
@@ -95,7 +76,7 @@ export class Gathering {
       length += append.length + 1;
       lines += append.lineCount;
       const isFull = !holds.add(append.content.holds) || !isWhole || lines > LINES_MAX || length > lengthMax;
-      return at > 0 && (isFull || !this.canTravelAsLine(append, takesLines) || !append.canShareWith(first));
+      return at > 0 && (isFull || !this.canTravelAsLine(append) || !append.canShareWith(first));
     });
     return end < 0 ? queue.length : end;
   }
@@ -104,7 +85,7 @@ export class Gathering {
     const [first] = appends;
     const hasBulk = appends.some(({ content }) => content.isBulk);
     if (hasBulk && appends.length > 1) return 'lines';
-    if (isOverlapping && this.takesLines && this.canTravelAsLine(first, true)) return 'lines';
+    if (isOverlapping && this.canTravelAsLine(first)) return 'lines';
     return hasBulk ? 'true' : 'false';
   }
 
@@ -119,7 +100,7 @@ export class Gathering {
     // The overlapping requests share the size limit equally, and `last` must fit into its share.
     const shares = Math.max(OVERLAP_SIZE_DIVISOR, inFlight.length + 1);
     const isLastTooLarge = last.length * shares > this.size.lengthMax;
-    if (shares > OVERLAPPING_REQUESTS_MAX || isLastTooLarge || !this.canTravelAsLine(next, true)) return false;
+    if (shares > OVERLAPPING_REQUESTS_MAX || isLastTooLarge || !this.canTravelAsLine(next)) return false;
     const callsInFlight = inFlight.reduce((sum, { appends }) => sum + appends.length, 0);
     return (
       callsInFlight <= OVERLAPPED_CALLS_MAX ||
@@ -138,32 +119,20 @@ export class Gathering {
   }
 
   /**
-   * Adapts later requests if the failure is a refusal of the request's size or form.
+   * Adapts later requests if the failure is a refusal of the request's size.
    * @returns true if it is such a refusal, and the appends can be sent again in another request
    */
   learnFrom(failure: RlogError | null, request: AppendRequest): boolean {
-    if (!(failure instanceof RefusedError)) return false;
-    if (failure.status === 413 && request.canShrink) this.size.recordRefused(request.length);
-    else if (request.form === 'lines' && isRefusalOfForm(failure))
-      this.oldMasterUntil = performance.now() + UPGRADE_CHECK_INTERVAL_MS;
-    else return false;
+    if (!(failure instanceof RefusedError && failure.status === 413 && request.canShrink)) return false;
+    this.size.recordRefused(request.length);
     return true;
   }
 
   /**
    * Returns whether the append can travel in lines beside other appends, instead of needing a whole request.
    */
-  private canTravelAsLine({ content }: PendingAppend, takesLines: boolean): boolean {
+  private canTravelAsLine({ content }: PendingAppend): boolean {
     if (!content.isBulk) return true;
-    return (
-      takesLines &&
-      content.count <= LINE_ENTRIES_MAX &&
-      content.body.length * OVERLAP_SIZE_DIVISOR <= this.size.lengthMax
-    );
+    return content.count <= LINE_ENTRIES_MAX && content.body.length * OVERLAP_SIZE_DIVISOR <= this.size.lengthMax;
   }
-}
-
-/** Returns whether the master has refused the value of the parameter `atomic`. */
-function isRefusalOfForm({ status, problem: { errors } }: RefusedError): boolean {
-  return status === 400 && Array.isArray(errors) && errors.some((error) => Object(error).path === 'atomic');
 }

@@ -26,14 +26,6 @@ const TOKENS_MAX = 64;
 /** Once the header is longer than this, it takes no token of a further reign. Proxies accept 8 KiB. */
 const LENGTH_MAX = 4_000;
 
-/**
- * Returns the name of the header that carries the tokens. A browser uses `Last-Event-ID`, because the CORS
- * rules of earlier releases do not allow `Rlog-Holds`.
- */
-export function holdsHeader(): string {
-  return 'location' in globalThis && 'origin' in globalThis ? 'Last-Event-ID' : 'Rlog-Holds';
-}
-
 /** Parses a resume token. Returns null if the text is not a token. */
 export function parseToken(text: string): ParsedToken | null {
   const [, seq, epoch = '', origin] = TOKEN.exec(text) ?? [];
@@ -65,10 +57,7 @@ export class Holds {
     return true;
   }
 
-  /**
-   * The tokens for the header, with the highest seq first. The caller may also send the first token's seq and
-   * epoch separately, for a master of an earlier release that ignores the header.
-   */
+  /** The tokens for the header, with the highest seq first. */
   get tokens(): readonly ParsedToken[] {
     return [...this.byOrigin.values()].sort((a, b) => b.seq - a.seq);
   }

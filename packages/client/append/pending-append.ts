@@ -241,8 +241,8 @@ export class PendingAppend {
     attempt.answers += 1;
     if (outcome instanceof RlogError) attempt.error ??= outcome;
     else if (attempt.error === null) this.acknowledge(outcome as Receipt);
-    // A master of an earlier release stores further lines after a refused line. `returned(null)` records that
-    // the call may have stored entries, so that its error does not say `stored: false`.
+    // If a proxy drops `Rlog-Order`, the master stores further lines after a refused line. `returned(null)`
+    // records that the call may have stored entries, so that its error does not say `stored: false`.
     else if (!outcome.repeated) this.call.returned(null);
     if (attempt.answers < this.lineCount) return 'more';
     return attempt.error ?? (this.linesLeft > 0 ? 'unfinished' : outcome);

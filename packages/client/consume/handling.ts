@@ -13,7 +13,7 @@
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
 import { copyOf } from '../append/arguments';
-import { type BulkLine, type CheckLine, isCheck, WITHOUT_CHECKS } from '../append/check-lines';
+import { type BulkLine, type CheckLine, isCheck } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
 import { ConflictError, ConsumerError, copyOf as copyOfError, RefusedError, RlogError } from '../errors';
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
@@ -344,12 +344,8 @@ function contentOf(lines: readonly Partial<NewEntry>[]): string {
   );
 }
 
-/**
- * Returns whether a commit has failed because the handler's output is invalid or too large. A refusal with
- * the detail `WITHOUT_CHECKS` does not count. It means that the master's release is too old for check lines,
- * which is no fault of the output.
- */
+/** Returns whether a commit has failed because the handler's output is invalid or too large. */
 function isAboutOutput(error: unknown): boolean {
   if (!(error instanceof RefusedError)) return error instanceof TypeError;
-  return error.status === 413 || (error.kind === 'invalid-request' && error.problem.detail !== WITHOUT_CHECKS);
+  return error.status === 413 || error.kind === 'invalid-request';
 }

@@ -53,9 +53,8 @@ export function inputIn({ stream, prefix, types }: Input): Input {
 }
 
 /**
- * Returns the stored form of an input. Several prefixes are not stored as an array in `prefix`, because
- * release 0.7.0 would take that for the whole log, and skip entries. With the first prefix there, it sees a
- * narrower input instead.
+ * Returns the stored form of an input. Several prefixes are stored in `prefixes`, with the first also in
+ * `prefix`. Stored positions are compared with this text, so its form must not change.
  */
 export function storedForm({ stream, prefix, types }: Input): StoredInput {
   const all = prefixesIn(prefix);

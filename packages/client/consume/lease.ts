@@ -5,7 +5,7 @@
  * is only advisory: an instance that has lost it continues until it is fenced (see checkpoint.ts).
  */
 import { randomName } from '../append/appender';
-import { isRefusal, RefusedError, RlogError } from '../errors';
+import { RlogError } from '../errors';
 import type { Nodes } from '../transport/nodes';
 import { pause } from '../transport/retries';
 
@@ -19,11 +19,6 @@ const RENEW_INTERVAL_MS = 1_000;
  * holder's death. The interval is also the timeout of the request that releases a lease.
  */
 export const CLAIM_INTERVAL_MS = 500;
-/**
- * A master of an earlier release has no leases, so the holder asks it again at this longer interval, only to
- * notice its upgrade.
- */
-const UPGRADE_CHECK_INTERVAL_MS = 10_000;
 
 export class Lease {
   private readonly holder = randomName();
@@ -44,20 +39,15 @@ export class Lease {
    * the mode `renew`, which avoids that delay.
    * @throws RlogError
    */
-  async claim(hasNeverRun: boolean, signal: AbortSignal): Promise<boolean> {
-    try {
-      return await this.ask(hasNeverRun ? 'renew' : 'claim', signal);
-    } catch (error) {
-      if (!isRefusal(error, 'not-found')) throw error;
-      throw new RefusedError({ ...error.problem, detail: 'the master runs a release without standby; upgrade it' });
-    }
+  claim(hasNeverRun: boolean, signal: AbortSignal): Promise<boolean> {
+    return this.ask(hasNeverRun ? 'renew' : 'claim', signal);
   }
 
   /**
    * Takes the lease from any holder. A failed request is ignored, because a consumer works without the lease.
    */
   async take(signal: AbortSignal): Promise<void> {
-    await this.ask('take', signal, RENEW_INTERVAL_MS).catch(returnRlogError);
+    await this.ask('take', signal, RENEW_INTERVAL_MS).catch(ignoreRlogError);
   }
 
   /** Renews the lease until the signal aborts, and then releases it. Failed requests are ignored. */
@@ -65,13 +55,11 @@ export class Lease {
     let waitMs = RENEW_INTERVAL_MS;
     for (await pause(waitMs, signal); !signal.aborted; await pause(waitMs, signal)) {
       const beganAt = performance.now();
-      const outcome = await this.ask('renew', signal).catch(returnRlogError);
-      waitMs = isRefusal(outcome, 'not-found')
-        ? UPGRADE_CHECK_INTERVAL_MS
-        : Math.max(0, beganAt + RENEW_INTERVAL_MS - performance.now());
+      await this.ask('renew', signal).catch(ignoreRlogError);
+      waitMs = Math.max(0, beganAt + RENEW_INTERVAL_MS - performance.now());
     }
     const spec = { method: 'DELETE', path: this.path, query: { holder: this.holder }, isForMaster: true } as const;
-    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_INTERVAL_MS }).catch(returnRlogError);
+    await this.nodes.json({ ...spec, isIdempotent: true }, { timeoutMs: CLAIM_INTERVAL_MS }).catch(ignoreRlogError);
   }
 
   private async ask(mode: 'claim' | 'renew' | 'take', signal: AbortSignal, timeoutMs?: number): Promise<boolean> {
@@ -82,7 +70,6 @@ export class Lease {
   }
 }
 
-function returnRlogError(error: unknown): RlogError {
-  if (error instanceof RlogError) return error;
-  throw error;
+function ignoreRlogError(error: unknown): void {
+  if (!(error instanceof RlogError)) throw error;
 }

@@ -92,8 +92,8 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const isStoredInputKnown = entry !== undefined && message === inputJson(stored);
   const wider = isStoredInputKnown && !covers(input, stored) ? message : undefined;
   // If the consumer's last entry has the very next seq after its position, start after that entry. Otherwise
-  // a trim of that entry would look like lost input, because nodes of earlier releases do not say that they
-  // trimmed only a position entry.
+  // a trim of that entry could look like lost input, because a trim need not record that it has deleted
+  // only a position entry (`lastInput`).
   const isOwnEntryNext = isWholeLog(input) && version > 0 && position === seq - 1;
   return { info, token, position: Math.max(isOwnEntryNext ? seq : position, from - 1), isOldest, narrower, wider };
 }

@@ -1,5 +1,5 @@
 /** Validates the filters of reads, tails and consumers, and turns them into a query. */
-import { isRefusal, outdatedError, RlogError } from '../errors';
+import { RlogError } from '../errors';
 import type { Names } from '../options';
 
 /**
@@ -51,13 +51,6 @@ export const FILTER = Object.fromEntries(FILTER_NAMES.map((name) => [name, true]
 
 /** The maximum number of values that a node accepts for one filter. */
 export const VALUES_MAX = 32;
-/** The query parameters that nodes of earlier releases may not know. */
-const NEW_PARAMETERS = [
-  ...Object.values(FILTERS).map(({ parameter }) => parameter),
-  'fromVersion',
-  'fromTime',
-  'partial',
-];
 
 /** @throws TypeError */
 export function filterQuery(filter: Filter): FilterQuery {
@@ -126,30 +119,9 @@ function isText(value: unknown): value is string {
 }
 
 /**
- * Rethrows the error. If a node of an earlier release has refused a parameter, the new error advises an
- * upgrade.
- */
-export function explainOldNode(error: unknown): never {
-  if (!isRefusal(error, 'invalid-request')) throw error;
-  const faults = (error.problem.errors ?? []) as readonly { readonly path: string; readonly message: string }[];
-  // A node that knows a parameter says what its value must be, or what it needs. Any other message means that
-  // the parameter is unknown.
-  const unknown = faults.filter(
-    ({ path, message }) => NEW_PARAMETERS.includes(path) && !/^(must|needs|cannot) /.test(message),
-  );
-  const takesOnePrefix = faults.some(({ path, message }) => path === 'prefix' && message === 'must be given once');
-  if (unknown.length === 0 && !takesOnePrefix) throw error;
-  // The client itself adds `partial` to a filtered read, so the message does not name that parameter.
-  const names = unknown.map(({ path }) => path).filter((path) => path !== 'partial');
-  if (takesOnePrefix) names.push('several prefixes');
-  throw outdatedError(error, `support ${names.join(', ')}`);
-}
-
-/**
- * Returns the error for a response that does not confirm these parameters. Release 0.1.0 ignores unknown
- * ones.
+ * Returns the error for a response that does not confirm these parameters, which a proxy may have dropped.
  */
 export function ignoredError(baseUrl: string, names: readonly string[]): RlogError {
-  const remedy = 'upgrade it, or let its proxy pass on the headers Rlog-*';
-  return new RlogError(`${baseUrl} ignores the parameter ${names.join(', ')}: ${remedy}`, false);
+  const remedy = 'a proxy must pass on the query and the headers Rlog-*';
+  return new RlogError(`${baseUrl} does not confirm the parameter ${names.join(', ')}: ${remedy}`, false);
 }

@@ -35,13 +35,10 @@ const HEDGE_INTERVAL_MS = 1_000;
  * get null instead of the `SilenceError`, and its ordinary read would begin with a full budget.
  */
 const RETRY_BUDGET_MARGIN_MS = 100;
-/**
- * The statuses with which a node of an earlier release, or a proxy that allows only known routes, refuses the
- * route.
- */
+/** The statuses with which a proxy that allows only known routes, or only short URLs, refuses the request. */
 const NO_ROUTE = [403, 404, 405, 414];
 /**
- * Reads share no request for this long after a shared request was slow, or after a node or proxy lacked the
+ * Reads share no request for this long after a shared request was slow, or after a proxy has refused the
  * route. Sharing then resumes, because the cause may have ended.
  */
 const SHARING_PAUSE_MS = 10_000;

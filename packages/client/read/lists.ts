@@ -3,14 +3,14 @@
  * the call fails.
  */
 import type { ConsumerInfo, StreamInfo } from '../answers';
-import { abortedError, isRefusal, outdatedError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { abortedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { hasIdentity, type Position } from '../position';
 import type { Exchange, RequestOptions } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
-import { explainOldNode, filterQuery } from './filter';
+import { filterQuery } from './filter';
 import { holding } from './holding';
 import { numberIn, RESUME_WAIT_MS, type ReadOptions } from './read';
 import type { ReadRouter } from './read-router';
@@ -149,22 +149,13 @@ function resuming(router: ReadRouter, token: string | null): Exchange {
     });
 }
 
-async function pageOf<Item>(
-  { nodes }: ReadRouter,
-  spec: RequestSpec,
-  options: RequestOptions & { readonly exchange: Exchange },
-): Promise<Page<Item>> {
+async function pageOf<Item>({ nodes }: ReadRouter, spec: RequestSpec, options: RequestOptions): Promise<Page<Item>> {
   async function* read(reply: Reply): AsyncGenerator<Page<Item>, void> {
     // This throws a retriable error if a proxy has dropped the header.
     numberIn(reply, 'Rlog-Commit');
     yield { items: await reply.json<Item[]>(), reply };
   }
-  const exchange: Exchange = (...attempt) =>
-    options.exchange(...attempt).catch((error: unknown) => {
-      if (isRefusal(error, 'not-found')) throw outdatedError(error, `list ${spec.path.slice(1)}`);
-      return explainOldNode(error);
-    });
-  for await (const page of nodes.stream(() => spec, read, { ...options, exchange })) return page;
+  for await (const page of nodes.stream(() => spec, read, options)) return page;
   throw new Error('an answer has one page');
 }
 

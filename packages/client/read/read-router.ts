@@ -143,8 +143,7 @@ export class ReadRouter {
     const endsAt = clock.now() + withinMs;
     for (let count = 0; count < RECONNECTS.count && clock.now() < endsAt; count += 1) {
       const state = await this.nodes.reconnect(baseUrl, Math.max(1, endsAt - clock.now()));
-      // Releases up to 0.3.0 and proxies answer without a role. Their answer does not show that the node is
-      // current.
+      // A proxy answers without a role. Its answer does not show that the node is current.
       if (state?.stale === null && state.role !== null) return true;
     }
     this.reconnectsPausedUntil = clock.now() + RECONNECTS.pauseMs;

@@ -14,7 +14,7 @@ import type { CallOptions } from '../transport/call';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
-import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError, isFiltering } from './filter';
+import { FILTER, type Filter, filterQuery, ignoredError, isFiltering } from './filter';
 import { FilteredRead, type PageSource } from './filtered-read';
 import type { GatheredReads } from './gathered-reads';
 import { holding } from './holding';
@@ -99,8 +99,8 @@ interface Range {
   /** No entry has a higher seq. */
   readonly highest: number;
   /**
-   * The resume token of the highest entry; null from a node of an earlier release. A token begins with its
-   * entry's seq, which `Number.parseInt` extracts.
+   * The resume token of the highest entry; null if the response has none. A token begins with its entry's
+   * seq, which `Number.parseInt` extracts.
    */
   readonly token: string | null;
 }
@@ -120,10 +120,7 @@ export class RangeRead {
   end = 0;
   /** The node's first retained seq. */
   first = 1;
-  /**
-   * The version of `stream` at `end`. It is null until a node has answered, and if the node runs an earlier
-   * release.
-   */
+  /** The version of `stream` at `end`. It is null until a node has answered, and without `stream`. */
   version: number | null = null;
   /** The resume token of the first response (`Rlog-Position`); null if it has none. */
   token: string | null = null;
@@ -232,10 +229,7 @@ export class RangeRead {
       firstExchange: (spec, attempt) => this.exchange(spec, attempt),
       begin: (reply) => this.begin(reply),
       specFrom: (from, highest) => this.specFrom(from, highest),
-      exchangeHolding: (token) => {
-        const send = router.route(holding(nodes, this.required.filter(hasIdentity), token));
-        return (spec, attempt) => send(spec, attempt).catch(explainOldNode);
-      },
+      exchangeHolding: (token) => router.route(holding(nodes, this.required.filter(hasIdentity), token)),
     };
   }
 
@@ -252,17 +246,8 @@ export class RangeRead {
     return this.options.order === 'desc' ? -1 : 1;
   }
 
-  /**
-   * The parameters `stream` and `order`. The default order is omitted, because earlier releases refuse the
-   * parameter.
-   */
-  private get selection(): RequestSpec['query'] {
-    const { stream, order } = this.options;
-    return { stream, order: order === 'asc' ? undefined : order };
-  }
-
   private nextSpec(): RequestSpec {
-    const { from, fromVersion, limit, linearizable } = this.options;
+    const { from, fromVersion, limit, linearizable, stream, order } = this.options;
     if (this.progress !== null) {
       const { range, last, count } = this.progress;
       const rest = this.specFrom(last.seq + this.step, range.highest, range.count - count);
@@ -281,7 +266,8 @@ export class RangeRead {
       committed: this.committed,
       linearizable,
       minSeq,
-      ...this.selection,
+      stream,
+      order,
     };
     return { path: '/messages', query, headers: HEADERS, isForMaster: linearizable === true };
   }
@@ -291,15 +277,16 @@ export class RangeRead {
    * entry `highest`, so that it can deliver the whole rest.
    */
   private specFrom(from: number, highest: number, limit?: number): RequestSpec {
-    const committed = this.committed || this.options.linearizable;
-    const query = { from, limit, committed, minSeq: highest, timeoutMs: RESUME_WAIT_MS, ...this.selection };
+    const { linearizable, stream, order } = this.options;
+    const committed = this.committed || linearizable;
+    const query = { from, limit, committed, minSeq: highest, timeoutMs: RESUME_WAIT_MS, stream, order };
     return { path: '/messages', query, headers: HEADERS };
   }
 
   /**
    * Sends a request of this read. `holding` makes the request succeed only at a node whose log holds the
-   * given positions and tokens, although a node of an earlier release may not check the tokens. After the
-   * first entry, the node must hold the last yielded entry and the highest entry of the range.
+   * given positions and tokens. After the first entry, the node must hold the last yielded entry and the
+   * highest entry of the range.
    */
   private async exchange(spec: RequestSpec, attempt: Attempt): Promise<Reply> {
     const { router, progress } = this;
@@ -311,9 +298,7 @@ export class RangeRead {
       const positions = this.required.filter(
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
-      return router
-        .routeRead(holding(nodes, positions, ...this.holds), this.timeoutMs)(spec, attempt)
-        .catch(explainOldNode);
+      return router.routeRead(holding(nodes, positions, ...this.holds), this.timeoutMs)(spec, attempt);
     }
     try {
       return await router.route(holding(nodes, [progress.last], progress.range.token))(spec, attempt);

@@ -48,8 +48,7 @@ export class TailContact {
   /** Starts the wait for the next chunk. If none comes in time, that is an outage. */
   expectBytes(): void {
     if (this.stale !== undefined) this.staleAt = this.contact.clock.now();
-    // A node of 0.3.0 or earlier lacks this header, and sends keep-alives too rarely to be judged by them.
-    if (this.reply.headers.has('Rlog-First')) this.contact.expectAnswer();
+    this.contact.expectAnswer();
   }
 
   /**

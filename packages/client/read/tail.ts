@@ -11,14 +11,14 @@
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { Entry } from '../answers';
-import { cutOffError, errorOf, type Problem, RlogError } from '../errors';
+import { cutOffError, errorOf, type Problem } from '../errors';
 import { checked, type Names } from '../options';
 import { stateIn } from '../transport/cluster';
 import type { Contact } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import { Iteration } from './abandon';
-import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';
+import { FILTER, type Filter, filterQuery, ignoredError } from './filter';
 import { fromOldest, type Resolved } from './oldest';
 import { headerIn } from './read';
 import type { ReadRouter } from './read-router';
@@ -128,10 +128,7 @@ const TAIL: Names<FilteredTailOptions> = {
   ...FILTER,
 };
 
-/**
- * The longest silence that a tail's connection may have. A node of release 0.3.0 sends a keep-alive only
- * every 15 s.
- */
+/** The longest silence that a tail's connection may have. A node sends keep-alives far more often. */
 const SILENT_MS_MAX = 45_000;
 
 /** Returns whether the text is a resume token, which names an entry and its log, and not a bare seq. */
@@ -169,8 +166,7 @@ async function* follow(
   const { committed = stream !== undefined || prefix !== undefined } = options;
   checkStart(options);
   const fromTime = options.fromTime?.toISOString();
-  // Release 0.1.0 silently ignores these parameters and `fromTime`. Its responses lack `Rlog-First`.
-  const newerParameters = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
+  const selection = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
   // If the requested start is beyond the commit, the node sends the commit's token as the start token. A
   // reconnect with that token delivers entries before the requested start. Events below `firstSeq` are
@@ -183,16 +179,17 @@ async function* follow(
       ...(!isToken(token ?? '') && { holds: anchor }),
       committed,
       stream,
-      ...newerParameters,
+      ...selection,
     },
     headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
   });
   const { nodes } = router;
   let baseUrl = '';
-  const exchange = router.route((each, attempt) => nodes.exchange(each, attempt).catch(explainOldNode));
+  const exchange = router.route((each, attempt) => nodes.exchange(each, attempt));
   const read = (reply: Reply, contact: Contact | undefined): AsyncIterable<TailEvent | TailProgress> => {
     const startsAtTime = token === null && fromTime !== undefined;
-    const names = [...Object.keys(newerParameters), ...(startsAtTime ? ['fromTime'] : [])];
+    const names = [...Object.keys(selection), ...(startsAtTime ? ['fromTime'] : [])];
+    // The events do not show whether these parameters were applied, so a node's headers are required.
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, names);
     // `headerIn` throws if the start token is missing, because a reconnect without it would resolve the time
     // again. Only a blank node, whose head is 0, has no token.
@@ -220,7 +217,7 @@ async function* follow(
     for (;;) {
       for await (const event of nodes.stream(spec, read, call)) {
         if (stream !== undefined && event.type === 'entry' && event.entry.stream !== stream)
-          throw new RlogError(`${baseUrl} ignores the parameter stream: upgrade it`, false);
+          throw ignoredError(baseUrl, ['stream']);
         if (isBefore(event, firstSeq)) continue;
         firstSeq = 0;
         token = event.token;

@@ -229,9 +229,7 @@ export class Folds<State> {
    */
   private async readStream(fold: Fold<State>, end: number | null, onEntry?: OnEntry): Promise<number> {
     const { stream, last, version } = fold;
-    // Nodes of earlier releases lack `fromVersion`, so it is used only to continue from a snapshot.
-    const start = last === undefined && version > 0 ? { fromVersion: version + 1 } : { from: (last?.seq ?? 0) + 1 };
-    const options = { ...this.bounds.request(), stream, ...start, minSeq: last, linearizable: true };
+    const options = { ...this.bounds.request(), stream, fromVersion: version + 1, minSeq: last, linearizable: true };
     const range = this.log.range(options, holdsOf(fold, this.token));
     range.silence = this.silence;
     this.silence = undefined;

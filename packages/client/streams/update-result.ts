@@ -181,12 +181,12 @@ function storedEntry(entry: NewEntry, place: { at: number; version: number }, re
 }
 
 /**
- * Makes the access to a missing `ts` throw. A master of an earlier release does not report the time of a bulk
- * append, and a guessed time would falsify the state.
+ * Makes the access to a missing `ts` throw. The master cannot report the time of an entry that is trimmed or
+ * unreadable, and a guessed time would falsify the state.
  */
 function withGuardedTs(entry: Entry): Entry {
   const get = (): never => {
-    throw new Error('this master does not tell the ts of an append; upgrade it');
+    throw new Error('the master could not tell the ts of the append, whose entry is trimmed or unreadable');
   };
   return entry.ts === undefined ? Object.defineProperty(entry, 'ts', { get }) : entry;
 }

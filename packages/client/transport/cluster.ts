@@ -19,8 +19,8 @@ import type { ResponseHeaders } from './transport';
  */
 export interface NodeState {
   /**
-   * The node's role, or null if the response names none. Some routes omit it, and nodes up to 0.3.0 always
-   * do. The table then keeps the role from the previous response.
+   * The node's role, or null if the response names none. Some routes omit it, and the table then keeps the
+   * role from the previous response.
    */
   readonly role: string | null;
   /** The reason why the node is stale, such as `lagging` or `no-quorum`, or null if the node is current. */
@@ -239,7 +239,7 @@ export class Cluster {
    */
   recordTiming(url: string, role: NodeState['role'], timing: ProbeTiming): void {
     const row = this.timings.get(url) ?? {};
-    // Nodes up to 0.3.0 name no role, so every node but a declared secondary counts as the master.
+    // A proxy may answer without a role, so every node but a declared secondary counts as the master.
     for (const by of role === 'secondary' ? (['any'] as const) : (['any', 'master'] as const))
       if (supersedes(timing.askedAt, row[by])) row[by] = timing;
     this.timings.set(url, row);

@@ -44,7 +44,6 @@
  */
 
 import {
-  isOutdatedNode,
   isRefusal,
   lostError,
   MovedError,
@@ -223,7 +222,6 @@ export class Nodes {
     // The effect is `read`, `idempotent` (a write that may be sent twice) or `once` (a write that must not).
     const effect = effectOf(spec);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
-    let outdatedNodes = 0;
     let moves = 0;
     let interruption: RlogError | undefined;
     const throwIfInterrupted = (): void => {
@@ -286,12 +284,8 @@ export class Nodes {
           if (effect === 'idempotent' && attempt.isHedged) call.hedged();
           // This renews the retry budget if the tail has stayed open for long enough.
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
-          // A node of an earlier release lacks a feature that another node may have, so each node is tried
-          // once.
-          outdatedNodes += Number(isOutdatedNode(error));
-          const triesNext = isOutdatedNode(error) && !spec.isForMaster && outdatedNodes < this.options.urls.length;
-          if (mayDifferOnRetry(error) || triesNext) this.recordFailure(attempt);
-          const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
+          if (mayDifferOnRetry(error)) this.recordFailure(attempt);
+          const pauseMs = isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           const toleratedSilenceMs = UNRESPONSIVE_AFTER_MS * 2 ** moves;
           // A tail that has stayed open for twice its tolerated silence must have received keep-alives. Those
@@ -402,8 +396,7 @@ export class Nodes {
     const watch: Watch = (end) => {
       const since = this.clock.now();
       attempt.waitingSince = since;
-      // Only a response with entries can be resumed, and `Rlog-First` marks it. Release 0.3.0 does not send
-      // that header. Its tails must not be resumed anyway, because they are silent whenever they are idle.
+      // Only a response with entries can be resumed, and `Rlog-First` marks it.
       const remedy = effectOf(spec) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const silenceMsMax = remedy === null ? WRITE_SILENCE_MS_MAX : UNRESPONSIVE_AFTER_MS * 2 ** attempt.moves;
       const needs = effectOf(spec) === 'read' && spec.baseUrl === undefined ? 'any' : null;

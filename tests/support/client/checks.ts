@@ -1,5 +1,4 @@
 /** Check lines, and the versions in bulk receipts. */
-import { RlogClient } from '#client/index';
 import { all, type Target, toolsFor, WRONG_ANSWERS } from './target';
 
 const check = (stream: string, expectedVersion: number) => ({ stream, expectedVersion, check: true as const });
@@ -81,12 +80,5 @@ export function checks(target: Target) {
     const response = await fetch(`${await target.masterUrl()}/messages${query}`, init);
     const errors = [{ path: 'check', message: expect.stringContaining('atomic bulk append') }];
     expect(await response.json()).toMatchObject({ status: 400, errors });
-  });
-
-  it('names the remedy when the master does not know checks', async () => {
-    const errors = [{ path: 'line 2: check', message: 'not known', line: 2 }];
-    const old = async () => Response.json({ type: '/problems/invalid-request', errors }, { status: 400 });
-    const append = new RlogClient({ urls: target.urls, fetch: old }).appendMany(['x', check('s', 0)]);
-    await expect(append).rejects.toMatchObject({ stored: false, message: expect.stringContaining('upgrade') });
   });
 }

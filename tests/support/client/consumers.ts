@@ -113,14 +113,11 @@ export function consumers(target: Target) {
     await expect(target.log.consume('ordinary', () => []).done).rejects.toMatchObject({ reason: 'not-a-consumer' });
   });
 
-  it('stops when its tail is reset to another log, and explains a node without streams', async () => {
+  it('stops when its tail is reset to another log', async () => {
     const reset = 'event: reset\nid: 0\ndata: {"reason":"other-log","from":1,"head":0}\n\n';
     const replaced: typeof fetch = async (url, init) => (isTail(init) ? new Response(reset) : fetch(url, init));
-    const old: typeof fetch = (url, init) => fetch(String(url).replace('/streams/', '/unknown/'), init);
-    const end = (through: typeof fetch) =>
-      new RlogClient({ urls: target.urls, fetch: through }).consume('moved', () => []).done;
-    await expect(end(replaced)).rejects.toMatchObject({ reason: 'other-history' });
-    await expect(end(old)).rejects.toThrow('a release without streams');
+    const consumer = new RlogClient({ urls: target.urls, fetch: replaced }).consume('moved', () => []);
+    await expect(consumer.done).rejects.toMatchObject({ reason: 'other-history' });
   });
 
   it('commits nothing for input from another branch, even before its tail is reset', async () => {

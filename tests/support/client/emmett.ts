@@ -135,7 +135,7 @@ export function emmett(target: Target) {
     }
   });
 
-  it('drops the checkpoint of another store, also where an earlier release has stored it', async () => {
+  it('drops the checkpoint of another store, also where the log holds it', async () => {
     await store().appendToStream('copied', [{ ...added(1), metadata: { checkpoint: '9', user: 'a' } }]);
     const headers = { 'emmett-metadata': '{"checkpoint":"3","user":"b"}' };
     await target.log.append('{}', { stream: 'copied', type: 'Added', headers, w: 'majority' });

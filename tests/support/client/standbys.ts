@@ -78,14 +78,4 @@ export function standbys(target: Target) {
     await expect(wider.done).rejects.toMatchObject({ reason: 'other-input' });
     await active.stop();
   });
-
-  it('fails at a master without leases, where other consumers work', async () => {
-    const old: typeof fetch = (url, init) => fetch(String(url).replace('/leases/', '/unknown/'), init);
-    const client = new RlogClient({ urls: [await target.masterUrl()], fetch: old });
-    const options = { stream: 'unleased' };
-    await expect(client.consume('lessee', { ...options, standby: true }, () => undefined).done).rejects.toThrow(
-      'a release without standby',
-    );
-    await isActive(running(client.consume('lessee', options, () => undefined)));
-  });
 }

@@ -241,7 +241,13 @@ describe('behind a proxy', () => {
 
   it.each([
     ['a proxy must pass on Rlog-*', withoutHeader('rlog-'), read, {}],
-    ['let its proxy pass on the headers Rlog-*', withoutHeader('rlog-'), firstTailed, { types: ['T'] }],
+    [
+      'a proxy must pass on the query and the headers Rlog-*',
+      withoutHeader('rlog-'),
+      firstTailed,
+      { fromTime: new Date(0) },
+    ],
+    ['and the headers Rlog-*', withoutHeader('rlog-filters'), firstTailed, { types: ['T'] }],
     ['a proxy must pass on repeated parameters', withoutRepeats, read, { types: ['T', 'U'] }],
   ])('the same client reads once it follows "%s"', async (advice, faulty, get, options) => {
     await fill('1');

@@ -76,7 +76,7 @@ test('after a cut answer only the rest is sent again, to a log that holds the la
   expect(await stored()).toEqual(entries);
 });
 
-test('a refusal is not reported as "nothing stored" if an older master has continued after it', async () => {
+test('a refusal is not reported as "nothing stored" if the master has continued after it', async () => {
   const refusal = JSON.stringify({ type: '/problems/id-conflict', status: 409, stored: false });
   const { writer } = connect((text) => text.split('\n').with(1, refusal).join('\n'));
   await expect(writer.appendEach(entriesOf(3))).rejects.toMatchObject({ stored: 'unknown', ids: ['id-1', 'id-2'] });

@@ -51,19 +51,6 @@ it.each([
   expect(await stored('refused')).toEqual([]);
 });
 
-it('a page names its token in a header that earlier releases allow from other origins', async () => {
-  const token = await tokenOf(2, () => ({ log: 'ffff' }));
-  Object.assign(globalThis, { location: {}, origin: 'http://page' });
-  try {
-    await expect(appenderOver().appendMany([{ message: 'x' }], {}, token)).rejects.toMatchObject({
-      kind: 'other-history',
-    });
-  } finally {
-    for (const name of ['location', 'origin']) delete globalThis[name];
-  }
-  expect(Object.keys(requests[0])).toEqual(['Content-Type', 'Rlog-Order', 'Last-Event-ID']);
-});
-
 it('a master that is behind the token asks for a retry', async () => {
   const headers = {
     'Content-Type': 'application/json',
@@ -82,7 +69,7 @@ it.each(['', '7', '7:1', Array(65).fill('0-0.0..ff').join()])(
   },
 );
 
-it('appends with and without tokens share a request, which names the furthest for old masters too', async () => {
+it('appends with and without tokens share a request, which names the furthest in Rlog-Order too', async () => {
   const tokens = [await tokenOf(1), undefined, await tokenOf(2), await tokenOf(1)];
   const appender = appenderOver();
   await Promise.all(tokens.map((token) => appender.appendMany([{ message: 'x' }], {}, token)));

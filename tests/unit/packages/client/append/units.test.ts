@@ -15,7 +15,6 @@ afterEach(async () => {
   for (const stop of stops.splice(0)) await stop();
 });
 
-/** `link.isOld`: the master refuses `atomic=lines`, as earlier releases do. */
 async function start(bodyBytesMax = 2 ** 20) {
   const settings = readMasterSettings({ SECONDARIES: 's1,s2', QUORUM_APPEND: 'false', HEARTBEAT_INTERVAL_MS: '50' });
   const fail = (error: unknown): never => {
@@ -31,14 +30,13 @@ async function start(bodyBytesMax = 2 ** 20) {
     await node.stop();
   });
   await eventually('it takes appends', () => expect(node.readiness()).toEqual({ ready: true }));
-  const link = { isOld: false, queries: [] as string[], lines: [] as number[], open: 0, openMax: 0 };
+  const link = { queries: [] as string[], lines: [] as number[], open: 0, openMax: 0 };
   const viaLink: typeof fetch = async (url, init) => {
     if (init?.method !== 'POST') return fetch(url, init);
     link.queries.push(new URL(String(url)).search);
     link.lines.push(String(init.body).split('\n').length);
     link.openMax = Math.max(link.openMax, ++link.open);
-    const asked = link.isOld ? String(url).replace('atomic=lines', 'atomic=unknown') : url;
-    return fetch(asked, init).finally(() => link.open--);
+    return fetch(url, init).finally(() => link.open--);
   };
   const entries = async () =>
     (await node.reader.read({ from: 1, to: node.reader.position().head, maxBytes: 2 ** 24 })).map(entryOf);
@@ -90,16 +88,6 @@ it('units with deadlines close together share a request, and each names its entr
     { name: 'TimeoutError', stored: true, problem: { first: 3, last: 4, count: 2 } },
   ]);
   expect(link.queries).toHaveLength(1);
-});
-
-it('units go alone, whole and in order once an earlier release has become the master', async () => {
-  const { log, link, entries } = await start();
-  await Promise.all(pairs(2).map((unit) => log.appendMany(unit)));
-  link.isOld = true;
-  await Promise.all(pairs(20).flatMap((unit) => [log.appendMany(unit), log.append('one')]));
-  const expected = pairs(20).flatMap(([a, b]) => [`${a}1,2`, `${b}2,2`, 'one']);
-  expect((await entries()).slice(4).map(({ message, part }) => `${message}${part ?? ''}`)).toEqual(expected);
-  expect(link.queries.slice(-2)).toEqual(['', '?atomic=false']);
 });
 
 it('units whose request is too large are sent in smaller ones', async () => {

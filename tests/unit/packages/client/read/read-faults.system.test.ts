@@ -45,22 +45,10 @@ async function seqsOf(entries: AsyncIterable<{ seq: number }>) {
   return seqs;
 }
 
-function without(names: string[], { body, status, headers }: Response) {
-  return new Response(body, { status, headers: [...headers].filter(([name]) => !names.includes(name)) });
-}
-
-const refusingHolds: typeof fetch = async (url, init) => {
-  const { origin, searchParams } = new URL(String(url));
-  return without(['rlog-position'], await fetch(searchParams.has('holds') ? `${origin}/health?holds=1` : url, init));
-};
-
-const ignoringHolds: typeof fetch = async (url, init) =>
-  without(['rlog-position', 'rlog-first'], await fetch(String(url).replace(/&holds=[^&]*/g, ''), init));
-
 /** A proxy that passes on what `edit` leaves of a list of entries, as a complete body. */
-function proxy(through: typeof fetch, edit: (text: string) => string): typeof fetch {
+function proxy(edit: (text: string) => string): typeof fetch {
   return async (url, init) => {
-    const response = await through(url, init);
+    const response = await fetch(url, init);
     if (response.headers.get('Content-Type') !== 'application/x-ndjson') return response;
     return new Response(edit(await response.text()), { headers: response.headers });
   };
@@ -68,13 +56,9 @@ function proxy(through: typeof fetch, edit: (text: string) => string): typeof fe
 
 const firstLine = (text: string) => text.slice(0, text.indexOf('\n') + 1);
 
-describe.each([
-  ['this release', fetch],
-  ['a release that refuses holds', refusingHolds],
-  ['a release that ignores holds', ignoringHolds],
-])('with nodes of %s', (_, through) => {
+describe('after a failover or a cut answer', () => {
   it('no call takes another entry for a lost one', async () => {
-    const log = connect(through);
+    const log = connect();
     const session = log.session();
     const receipt = await session.append('mine', { id: 'a:b &+ä' });
     const { seq } = receipt;
@@ -82,7 +66,7 @@ describe.each([
     expect(await log.get(receipt)).toMatchObject({ id: receipt.id });
     failOver(1, 3);
     await expect(log.waitFor(seq)).rejects.toMatchObject(LOST);
-    await expect(connect(through).waitFor(receipt)).rejects.toMatchObject(LOST);
+    await expect(connect().waitFor(receipt)).rejects.toMatchObject(LOST);
     await expect(seqsOf(log.read({ minSeq: seq }))).rejects.toMatchObject(LOST);
     await expect(log.get(receipt)).rejects.toMatchObject(LOST);
     await expect(session.get(seq)).rejects.toMatchObject(LOST);
@@ -90,8 +74,20 @@ describe.each([
     expect(await log.get(seq)).toMatchObject({ id: 'id-2' });
   });
 
+  it('no call trusts an answer that does not confirm holds', async () => {
+    const receipt = await connect().append('mine');
+    failOver(1, 3);
+    const log = connect(async (url, init) => {
+      const response = await fetch(String(url).replace(/&holds=[^&]*/g, ''), init);
+      return new Response(response.body, { status: response.status });
+    });
+    const unconfirmed = 'does not confirm the parameter holds';
+    await expect(log.waitFor(receipt)).rejects.toThrow(unconfirmed);
+    await expect(log.get(receipt)).rejects.toThrow(unconfirmed);
+  });
+
   it('each line of a bulk append is checked on its own', async () => {
-    const log = connect(through);
+    const log = connect();
     const receipt = await log.appendMany(['x', 'y', 'z']);
     failOver(2, 9);
     expect(await log.waitFor(2)).toMatchObject({ committed: true });
@@ -104,7 +100,7 @@ describe.each([
     ['in the middle', (text: string) => text.replace(/\n.*\n/, '\n')],
   ])('a read whose answers are cut %s yields exactly the promised range', async (_, cut) => {
     moveHeads(5, 4);
-    const log = connect(proxy(through, cut));
+    const log = connect(proxy(cut));
     expect(await seqsOf(log.read({ from: 2, limit: 3 }))).toEqual([2, 3, 4]);
     expect(await seqsOf(log.read({ committed: true }))).toEqual([1, 2, 3, 4]);
     const read = log.read();
@@ -115,7 +111,7 @@ describe.each([
 
   it('a read does not resume in another history', async () => {
     moveHeads(5, 1);
-    const read = connect(proxy(through, firstLine)).read({ from: 2 });
+    const read = connect(proxy(firstLine)).read({ from: 2 });
     await read.next();
     failOver(1, 9);
     await expect(read.next()).rejects.toMatchObject(LOST);
@@ -124,7 +120,7 @@ describe.each([
 
 describe('a read fails', () => {
   it('when every answer ends before its first entry', async () => {
-    await expect(seqsOf(connect(proxy(fetch, () => '')).read())).rejects.toThrow('lacks entry 1 of 1 to 1');
+    await expect(seqsOf(connect(proxy(() => '')).read())).rejects.toThrow('lacks entry 1 of 1 to 1');
   });
 
   it('when the answer does not say where it ends', async () => {
@@ -133,7 +129,7 @@ describe('a read fails', () => {
 
   it('when the rest is trimmed, also in a session', async () => {
     moveHeads(5);
-    const read = connect(proxy(fetch, firstLine)).session().read();
+    const read = connect(proxy(firstLine)).session().read();
     await read.next();
     for (const { reader } of [a, b]) reader.first = 4;
     await expect(read.next()).rejects.toMatchObject({ kind: 'trimmed' });

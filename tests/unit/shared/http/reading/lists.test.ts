@@ -335,14 +335,14 @@ describe('the header filter', () => {
     const behind = new RlogClient({ urls: [service.url], fetch: gateway });
     for (const filter of [{ types: ['paid', 'sent'] }, { headers: { customer: '7', region: 'us' } }])
       for (const reading of [behind.read(filter), behind.tail(filter)])
-        await expect(reading.next()).rejects.toThrow(/received 1 of 2 .* repeated parameters/);
+        await expect(reading.next()).rejects.toThrow(/does not confirm all .* repeated parameters/);
     const prefix = ['a', 'b'];
     for (const reading of [
       behind.read({ prefix, types: ['paid'] }),
       behind.tail({ prefix }),
       behind.streams({ prefix }),
     ])
-      await expect(reading.next()).rejects.toThrow(/only some of the prefixes.* repeated parameters/);
+      await expect(reading.next()).rejects.toThrow(/does not confirm all .* repeated parameters/);
     expect(seqsOf(await all(behind.read({ types: ['paid'] })))).toEqual([4]);
   });
 
