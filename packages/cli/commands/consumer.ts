@@ -3,8 +3,9 @@
  * them all. The modules in ../consumer read and change what the log stores for a consumer.
  */
 import type { ConsumerInfo } from '#client/answers';
-import { inputOfMessage, storedForm } from '#client/consume/input';
-import { isRefusal, RefusedError, UnreachableError } from '#client/errors';
+import type { RlogClient } from '#client/client';
+import { inputOfMessage, type StoredInput, storedForm } from '#client/consume/input';
+import { RefusedError, UnreachableError } from '#client/errors';
 import { defineProgram, selector } from '#process/cli/program';
 import { type ConsumerInput, prefixesOf } from '#protocol/consumer-input';
 import { streamNameFault } from '#protocol/stream';
@@ -12,7 +13,7 @@ import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
 import { retire } from '../consumer/retire';
 import { resolveTarget, rewind, rewindable, type Target } from '../consumer/rewind';
-import { inputStart, keptInput, lagOf, storedConsumer } from '../consumer/stored-consumer';
+import { countedConsumer, inputStart, type StoredConsumer, storedConsumer } from '../consumer/stored-consumer';
 import { numberOrOldest } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
 import { entryCount, notify } from '../output';
@@ -40,6 +41,7 @@ export const CONSUMER = defineCommand(
     },
     operands: { min: 1, max: 2, rule: 'the name of one consumer is needed' },
     notes: `The position is the last seq that was processed. The lag counts the committed input after it.
+It is "?" for a retired consumer, and for a token that may not read the whole log.
 
 A rewind fences a running instance. With "standby" it continues from the new position by itself;
 any other must be restarted. Output and effects of the repeated entries happen again.
@@ -107,14 +109,13 @@ async function consumersAtBestNode(context: Context): Promise<ConsumerInfo[]> {
 }
 
 function cellsOf(consumer: ConsumerInfo): (string | number)[] {
-  const { name, position, input, lag, lagExact, trimmed, active, waitingMs } = consumer;
-  const lagText = trimmed ? 'trimmed' : `${lagExact ? '' : '<='}${lag}`;
+  const { name, position, input, trimmed, active, waitingMs } = consumer;
   const activeText = active ? 'yes' : 'no';
   return [
     name,
     position,
     input === null ? '?' : inputText(input),
-    lagText,
+    trimmed ? 'trimmed' : lagText(consumer),
     active === null ? '?' : activeText,
     ageText(waitingMs),
   ];
@@ -144,52 +145,45 @@ function requestIn([first = '', second]: readonly string[]): { readonly action: 
 }
 
 /**
- * Turns a missing permission into null, because a consumer's input may include entries that the caller's
- * grant does not cover.
+ * Prints a consumer's position, input and lag. The lag is unknown (null) if the master does not list the
+ * consumer for this caller, or if its input is unknown or may have been trimmed.
  */
-function nullIfDenied(error: unknown): null {
-  if (isRefusal(error, 'not-permitted')) return null;
-  throw error;
-}
-
-/**
- * Prints a consumer's position, input and lag. The input is unknown (null) if neither a position entry nor
- * the list of consumers supplies it. The lag is unknown if the input is unknown, may have been trimmed, or is
- * not covered by the caller's grant.
- */
-async function show(name: string, { log, output }: Context): Promise<void> {
-  const { position, message } = await storedConsumer(log, name);
-  // `message` comes from the last position entry. Without it, the input is taken from the list of consumers.
-  const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
-  const start = input && (await inputStart(log, input, position));
-  const isRetained = start?.isLost === false;
-  const lag = input && isRetained ? await lagOf(log, input, start.from).catch(nullIfDenied) : null;
-  const waitingMs = lag && (lag.oldest === undefined ? 0 : Math.max(0, Date.now() - Date.parse(lag.oldest)));
-  const trimmed = start?.isLost ?? null;
-  const shownInput = input && storedForm(input);
-  const unknownLagText = trimmed ? 'trimmed' : '?';
-  const lagText = lag === null ? unknownLagText : `${lag.entries}${lag.isExact ? '' : '+'}`;
+async function show(name: string, context: Context): Promise<void> {
+  const { log, output } = context;
+  const stored = await storedConsumer(log, name);
+  const listed = await countedConsumer(log, name);
+  if (listed === null)
+    notify(context, `the lag is unknown: the master does not list ${name}, or this token may not read the whole log`);
+  const { position, input, trimmed } = listed ?? (await unlisted(log, stored));
+  const counted = input === null || trimmed ? null : listed;
+  const { lag = null, lagExact = false, waitingMs = null } = counted ?? {};
   await output.table(
-    {
-      consumer: name,
-      position,
-      input: shownInput,
-      lag: lag?.entries ?? null,
-      lagExact: lag?.isExact ?? false,
-      trimmed,
-      waitingMs,
-    },
+    { consumer: name, position, input, lag, lagExact, trimmed, waitingMs },
     ['consumer', 'position', 'input', 'lag', 'waiting'],
     [
       [
         name,
         position,
-        shownInput === null ? '? (its last entry was trimmed)' : inputText(shownInput),
-        lagText,
+        input === null ? '? (its last entry was trimmed)' : inputText(input),
+        trimmed ? 'trimmed' : lagText(counted),
         ageText(waitingMs),
       ],
     ],
   );
+}
+
+/** Describes a consumer from its own stream alone. `trimmed` is null if its input is unknown. */
+async function unlisted(
+  log: RlogClient,
+  { position, message }: StoredConsumer,
+): Promise<{ readonly position: number; readonly input: StoredInput | null; readonly trimmed: boolean | null }> {
+  if (message === null) return { position, input: null, trimmed: null };
+  const input = inputOfMessage(message);
+  return { position, input: storedForm(input), trimmed: (await inputStart(log, input, position)).isLost };
+}
+
+function lagText(consumer: ConsumerInfo | null): string {
+  return consumer === null ? '?' : `${consumer.lagExact ? '' : '<='}${consumer.lag}`;
 }
 
 /** Describes a consumer's input by the command-line options that would select it. */

@@ -1,5 +1,5 @@
 /**
- * Reads what the log stores about a consumer, and measures its lag, for `rlog consumer`.
+ * Reads what the log stores about a consumer, and what the master lists for it, for `rlog consumer`.
  *
  * A consumer stores its position in the stream of its name. The message of each position entry describes the
  * consumer's *input*: the stream, prefixes or types that it reads. Position and fence entries are
@@ -8,7 +8,7 @@
 
 import type { ConsumerInfo, Entry, StreamInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
-import { type Input, inputOfMessage, isPlainStream } from '#client/consume/input';
+import { type Input, inputOfMessage } from '#client/consume/input';
 import { isInputTrimmed } from '#client/consume/steps';
 import { isRefusal, type RefusedError, RlogError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
@@ -18,8 +18,11 @@ import { isBookkeeping } from '#protocol/bookkeeping';
  * Fences and other writers' entries may follow that entry.
  */
 const SEARCHED_MAX = 100;
-/** Counting the lag downloads the entries, so it stops after this many entries or message characters. */
-const COUNTED_MAX = { entries: 100_000, length: 64 * 2 ** 20 };
+/**
+ * The number of times that the master is asked for an exact lag. Each request counts under 1 MiB of further
+ * input.
+ */
+const LISTINGS_MAX = 100;
 
 export interface StoredConsumer {
   readonly position: number;
@@ -30,14 +33,6 @@ export interface StoredConsumer {
    * or is not among the last `SEARCHED_MAX` entries of the stream.
    */
   readonly message: string | null;
-}
-
-export interface Lag {
-  readonly entries: number;
-  /** If false, the count stopped early, and `entries` is a lower bound. */
-  readonly isExact: boolean;
-  /** The timestamp of the oldest unprocessed entry, or undefined if there is none. */
-  readonly oldest: string | undefined;
 }
 
 /**
@@ -111,26 +106,16 @@ export async function isBeyondEnd(log: RlogClient, seq: number): Promise<boolean
   }
 }
 
-/** Counts the committed input from the seq `from` on. */
-export async function lagOf(log: RlogClient, input: Input, from: number): Promise<Lag> {
-  // The versions of an unfiltered stream give its lag without a download.
-  if (isPlainStream(input)) {
-    const { stream } = input;
-    const next = await firstEntry(log, stream, from);
-    const { version } = await log.streamInfo(stream, { linearizable: true });
-    return { entries: next?.version === undefined ? 0 : version - next.version + 1, isExact: true, oldest: next?.ts };
+/**
+ * Returns the consumer as the master lists it, and asks again while that makes its lag more exact. Returns
+ * null if the list lacks the consumer, or the grant does not permit the list.
+ */
+export async function countedConsumer(log: RlogClient, name: string): Promise<ConsumerInfo | null> {
+  for (let listings = 1; ; listings += 1) {
+    const listed = await listedConsumer(log, name);
+    if (!listed?.input || listed.trimmed || listings === LISTINGS_MAX) return listed;
+    if (listed.lagExact && listed.waitingMs !== null) return listed;
   }
-  let entries = 0;
-  let length = 0;
-  let oldest: string | undefined;
-  for await (const entry of log.read({ ...input, from, linearizable: true })) {
-    if (isBookkeeping(entry)) continue;
-    if (entries === COUNTED_MAX.entries || length >= COUNTED_MAX.length) return { entries, isExact: false, oldest };
-    oldest ??= entry.ts;
-    entries += 1;
-    length += entry.message.length;
-  }
-  return { entries, isExact: true, oldest };
 }
 
 /**
@@ -138,10 +123,15 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
  * Returns null if the list lacks the input, or the grant does not permit the list.
  */
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
+  const input = (await listedConsumer(log, name))?.input;
+  return input ? inputOfMessage(JSON.stringify(input)) : null;
+}
+
+/** `log.consumers()` is not used, because it fails if the list is incomplete, even if it has this name. */
+async function listedConsumer(log: RlogClient, name: string): Promise<ConsumerInfo | null> {
   try {
-    const listed = await log.call<ConsumerInfo[]>('GET', '/consumers');
-    const input = listed.find((each) => each.name === name)?.input;
-    return input ? inputOfMessage(JSON.stringify(input)) : null;
+    const listed = await log.call<ConsumerInfo[]>('GET', '/consumers?linearizable=true');
+    return listed.find((each) => each.name === name) ?? null;
   } catch (error) {
     if (isRefusal(error, 'not-permitted')) return null;
     throw error;

@@ -70,6 +70,28 @@ it('shows the position, the input and the lag, which counts only input', async (
   expect((await rlog('consumer all')).out).toMatch(/^all\t1\t--prefix order- --type paid --type sent\t2\t\d+s\n$/);
 });
 
+it('counts a lag that one list of the consumers only bounds', async () => {
+  const { log, commit, shown } = await startLog();
+  await commit('mailer', 0, { types: ['paid'] });
+  const message = 'm'.repeat(2_000);
+  const entries = Array.from({ length: 30 }, (_, at) => ({ message, type: at % 2 ? 'paid' : 'sent' }));
+  for (let bulk = 0; bulk < 50; bulk += 1) await log.appendMany(entries, { w: 'majority' });
+  expect(await log.consumers()).toMatchObject([{ lagExact: false }]);
+  expect(await shown('mailer')).toMatchObject({ lag: 750, lagExact: true });
+});
+
+it('shows a retired consumer without a lag, and says why', async () => {
+  const { rlog, fill, consumed } = await startLog();
+  await fill('a');
+  await consumed('mailer', { stream: 'a' });
+  await eventually('the lease is free', async () => expect((await rlog('consumer retire mailer')).code).toBe(0));
+  expect(await rlog('consumer mailer')).toMatchObject({
+    code: 0,
+    out: 'mailer\t1\t--stream a\t?\t?\n',
+    complaints: expect.stringContaining('the master does not list mailer'),
+  });
+});
+
 it('a rewind repeats the input after the given seq, once it is confirmed', async () => {
   const { rlog, fill, consumed, shown } = await startLog();
   await fill('a-1', 'b-1', 'a-2');

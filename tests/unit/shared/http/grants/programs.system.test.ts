@@ -135,7 +135,8 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
     expect(await rlog('shipping', `consumer rewind shipping.worker --to ${to} --yes`)).toMatchObject({ code: 0 });
   expect(JSON.parse((await rlog('shipping', 'consumer shipping.worker --json')).out)).toMatchObject({
     position: 0,
-    lag: 1,
+    input: INPUT,
+    lag: null,
   });
   await log.ask('api', 'POST /log/trim', { before: (await shipping.append('m', { stream: 'shipping.1' })).seq });
   const unknownInput = { code: 0, complaints: expect.stringContaining('this token may not read it') };
