@@ -1,24 +1,20 @@
 /**
- * Provides a client of the launcher, the process that runs a local cluster for `rlog up` or `npm start`.
- *
- * The launcher's address and token are in `control.json` in its data folder. docs/cli.md describes the
- * requests.
+ * Finds the launcher of a local cluster through `control.json` in its data folder, and turns the failures of
+ * its API into errors that tell the user what to do.
  */
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { copyOf, RefusedError, RlogError, refusalOf, UnreachableError } from '#client/errors';
+import { copyOf, RefusedError, RlogError, UnreachableError } from '#client/errors';
 import { quoted } from '#launcher/broker/command';
+import { controlPathIn, readControlFile } from '#launcher/control-file';
 import { hasHadLauncher } from '#launcher/folder-traces';
 import { fileReason } from '#process/file-error';
+import { type LaunchedNode, LauncherApi, LauncherRefusal, type NodeAction } from '#process/launcher-api';
 import type { Environment } from '#process/settings';
 import { systemErrorCode } from '#process/system-error';
 
 /** The data folder unless an option or RLOG_DATA names another. */
 const DATA_DIR = 'data';
-/** The timeout of a request. A launcher answers within 10 s unless it is frozen. */
-const ANSWER_MS_MAX = 20_000;
 /**
  * The timeout for merely looking up the nodes' addresses. A running launcher lists its nodes at once, and a
  * frozen launcher should not hold up the command.
@@ -27,17 +23,10 @@ const ADDRESSES_MS_MAX = 2_000;
 /** The interval at which a launcher that may be starting is looked for. */
 const POLL_MS = 100;
 
-export interface LaunchedNode {
-  readonly id: string;
-  readonly url: string;
-  readonly state: 'running' | 'stopped' | 'paused';
-  readonly pid: number | null;
-}
-
 export class LauncherClient {
   private constructor(
     private readonly dataDir: string,
-    private readonly url: URL,
+    private readonly api: LauncherApi,
   ) {}
 
   /**
@@ -48,8 +37,10 @@ export class LauncherClient {
   static async find(named: string | null): Promise<LauncherClient> {
     const dataDir = named ?? DATA_DIR;
     try {
-      const { url } = JSON.parse(await readFile(join(dataDir, 'control.json'), 'utf8')) as { readonly url: string };
-      return new LauncherClient(dataDir, new URL(url));
+      const { password, port } = new URL(readControlFile(dataDir).url);
+      // The host in `control.json` is ignored. A folder that came from elsewhere must not be able to direct
+      // tokens to another machine.
+      return new LauncherClient(dataDir, new LauncherApi(new URL(`http://:${password}@127.0.0.1:${port}`)));
     } catch (cause) {
       throw ['ENOENT', 'ENOTDIR'].includes(systemErrorCode(cause) ?? '')
         ? notRunning(dataDir, cause)
@@ -57,33 +48,24 @@ export class LauncherClient {
     }
   }
 
-  nodes(answerMsMax = ANSWER_MS_MAX): Promise<readonly LaunchedNode[]> {
-    return this.ask('GET', '/nodes', answerMsMax);
+  nodes(answerMsMax?: number): Promise<readonly LaunchedNode[]> {
+    return this.explained(this.api.nodes(answerMsMax));
   }
 
   /**
    * Applies the action to a node, and resolves with the node's state afterwards.
    * @throws RlogError
    */
-  tell(node: string, action: 'stop' | 'start' | 'pause' | 'resume'): Promise<LaunchedNode> {
-    return this.ask('POST', `/nodes/${encodeURIComponent(node)}/${action}`);
+  tell(node: string, action: NodeAction): Promise<LaunchedNode> {
+    return this.explained(this.api.perform(node, action));
   }
 
-  private async ask<Answer>(method: string, path: string, answerMsMax = ANSWER_MS_MAX): Promise<Answer> {
-    const { port, password } = this.url;
-    const headers = { Authorization: `Bearer ${password}` };
-    const signal = AbortSignal.timeout(answerMsMax);
-    // The host in `control.json` is ignored. A folder that came from elsewhere must not be able to direct
-    // tokens to another machine.
-    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, headers, signal }).catch(
-      (cause: unknown) => {
-        throw notRunning(this.dataDir, cause);
-      },
-    );
-    if (response.ok) return (await response.json()) as Answer;
-    // A killed launcher leaves its file behind, and another program may have its port by now.
-    if (response.status === 401) throw notRunning(this.dataDir, await refusalOf(response));
-    throw await refusalOf(response);
+  private explained<Answer>(call: Promise<Answer>): Promise<Answer> {
+    return call.catch((cause: unknown) => {
+      // A killed launcher leaves its file behind, and another launcher may have its port by now.
+      if (!(cause instanceof LauncherRefusal) || cause.status === 401) throw notRunning(this.dataDir, cause);
+      throw new RefusedError({ status: cause.status, title: cause.title, detail: cause.message });
+    });
   }
 }
 
@@ -134,6 +116,6 @@ function notRunning(dataDir: string, cause: unknown): RlogError {
 }
 
 function unreadable(dataDir: string, cause: unknown): RlogError {
-  const detail = `${join(dataDir, 'control.json')} cannot be read (${fileReason(cause)}): run this as the user who started the cluster`;
+  const detail = `${controlPathIn(dataDir)} cannot be read (${fileReason(cause)}): run this as the user who started the cluster`;
   return new RefusedError({ status: 403, title: 'The cluster cannot be controlled', detail });
 }

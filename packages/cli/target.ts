@@ -14,10 +14,11 @@ import { urlOf } from '#client/transport/address';
 import { option } from '#process/cli/program';
 import { CredentialFile, decodeText } from '#process/credential-file';
 import { fileReason } from '#process/file-error';
+import type { LaunchedNode } from '#process/launcher-api';
 import { pathField, textField, tokenField, tokenIn, wrong } from '#process/setting-fields';
 import { type Environment, settingField } from '#process/settings';
 import { readContexts, type SavedContext } from './contexts';
-import { type LaunchedNode, LauncherClient, launchedNodes } from './launcher';
+import { LauncherClient, launchedNodes } from './launcher';
 import { WrongUse } from './outcome';
 
 const URL_DEFAULT = 'http://127.0.0.1:8000';

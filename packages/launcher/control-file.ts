@@ -8,9 +8,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** packages/cli/launcher.ts has its own copy of this name, so the two must change together. */
-const NAME = 'control.json';
-
 export interface ControlFile {
   /** The URL of the control API, with the token as its password. */
   readonly url: string;
@@ -20,14 +17,23 @@ export interface ControlFile {
   readonly paused: readonly number[];
 }
 
+export function controlPathIn(dataDir: string): string {
+  return join(dataDir, 'control.json');
+}
+
+/** @throws Error if the file cannot be read, or is not JSON */
+export function readControlFile(dataDir: string): ControlFile {
+  return JSON.parse(readFileSync(controlPathIn(dataDir), 'utf8')) as ControlFile;
+}
+
 export function writeControlFile(dataDir: string, content: ControlFile): void {
   // `mode` applies only to a new file, so an existing file is removed first.
   removeControlFile(dataDir);
-  writeFileSync(join(dataDir, NAME), `${JSON.stringify(content)}\n`, { mode: 0o600, flag: 'wx' });
+  writeFileSync(controlPathIn(dataDir), `${JSON.stringify(content)}\n`, { mode: 0o600, flag: 'wx' });
 }
 
 export function removeControlFile(dataDir: string): void {
-  rmSync(join(dataDir, NAME), { force: true });
+  rmSync(controlPathIn(dataDir), { force: true });
 }
 
 /**
@@ -47,8 +53,8 @@ export function resumeLeftovers(dataDir: string): void {
 
 function pausedIn(dataDir: string): readonly number[] {
   try {
-    const { paused } = JSON.parse(readFileSync(join(dataDir, NAME), 'utf8')) as Partial<ControlFile>;
-    return (paused ?? []).filter((pid) => Number.isInteger(pid) && pid > 1);
+    const { paused } = readControlFile(dataDir);
+    return paused.filter((pid) => Number.isInteger(pid) && pid > 1);
   } catch {
     return [];
   }

@@ -15,6 +15,7 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { JSON_CONTENT_TYPE } from '#http/text-response';
+import type { LaunchedNode } from '#process/launcher-api';
 import { nodeLabel } from '#protocol/node-label';
 import { freePorts } from './broker/ports';
 import { removeControlFile, writeControlFile } from './control-file';
@@ -158,7 +159,7 @@ function setPaused(node: ControlledNode, isPaused: boolean): void {
     throw new Refusal(409, 'The node is stopped', `${nodeLabel(node.name)} is stopped: start it first`);
 }
 
-function describeNode({ name, url, state, pid }: ControlledNode) {
+function describeNode({ name, url, state, pid }: ControlledNode): LaunchedNode {
   return { id: name, url, state, pid };
 }
 

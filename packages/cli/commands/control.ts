@@ -4,10 +4,11 @@
  */
 
 import { defineProgram, option } from '#process/cli/program';
+import type { LaunchedNode, NodeAction } from '#process/launcher-api';
 import { textField } from '#process/setting-fields';
 import { capitalLabel } from '#protocol/node-label';
 import { type Command, defineLocal } from '../command';
-import { type LaunchedNode, LauncherClient } from '../launcher';
+import { LauncherClient } from '../launcher';
 import { EXIT } from '../outcome';
 
 const DATA = option('DIR', "the cluster's data folder (./data)", textField(null), { variable: 'RLOG_DATA' });
@@ -24,7 +25,7 @@ interface Definition {
   readonly unnamed?: { readonly state: LaunchedNode['state']; readonly none: string };
 }
 
-function defineControl(action: 'stop' | 'start' | 'pause' | 'resume', definition: Definition): Command {
+function defineControl(action: NodeAction, definition: Definition): Command {
   const { does, synopsis, example, unnamed } = definition;
   const program = defineProgram({
     does,
