@@ -1,8 +1,8 @@
 /** Takes pictures and films of pages. Both are PNG, which every page and every viewer shows. */
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { launchBrowser } from '../browser';
-import { writeFontSettings } from './fonts';
 import { packPng, type Screenshot } from './png';
 
 /** Sharp on screens with small pixels, too. */
@@ -11,6 +11,8 @@ const SHARPNESS = 2;
 const FRAME_MS = 100;
 /** A film must load quickly in a page of text. The lab's film has about 610 kB at the full frame rate. */
 const BYTES_MAX = 750_000;
+/** Debian's `fonts-inter`. Where it is missing the system's own font is taken. */
+const FONT = 'Inter';
 
 /** A part of a page, in its own pixels. */
 export interface Clip {
@@ -83,4 +85,30 @@ function write(file: string, screenshots: readonly Screenshot[]): void {
   if (content.length > BYTES_MAX) throw new Error(`${file} would have ${content.length} bytes, more than ${BYTES_MAX}`);
   writeFileSync(file, content);
   process.stderr.write(`${file}: ${Math.round(content.length / 1000)} kB\n`);
+}
+
+/**
+ * Gives a browser without a desktop the font that a desktop would name for its own words. A bare Debian has a
+ * single one, which is much wider.
+ * @returns the file that FONTCONFIG_FILE has to name
+ */
+function writeFontSettings(folder: string): string {
+  const file = join(folder, 'fonts.conf');
+  const rules = ['system-ui', 'sans', 'sans-serif'].map(
+    (name) => `<match target="pattern">
+  <test name="family"><string>${name}</string></test>
+  <edit name="family" mode="prepend" binding="strong"><string>${FONT}</string></edit>
+</match>`,
+  );
+  writeFileSync(
+    file,
+    `<?xml version="1.0"?>
+<!DOCTYPE fontconfig SYSTEM "fonts.dtd">
+<fontconfig>
+<include>/etc/fonts/fonts.conf</include>
+${rules.join('\n')}
+</fontconfig>
+`,
+  );
+  return file;
 }

@@ -1,7 +1,7 @@
 /** Runs the steps of a plan, cleans up after them, and reports times, skips and failures. */
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpus, tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { ROOT } from '../build';
 import { endLeftBrokers, endLeftProjects, hasEngine } from './docker-tests';
@@ -9,7 +9,6 @@ import { readCounts, type Timing } from './jest-counts';
 import { awaitNoneLeft, endLeft, RUN_VARIABLE } from './leftovers';
 import { BUILD, type Stage, type Step } from './plan';
 import { runStep } from './step';
-import { type Elapsed, startStopwatch } from './stopwatch';
 
 /**
  * The supervisor of a broker needs a second or two after its owner is gone, and is bounded by ten.
@@ -124,4 +123,19 @@ function list(heading: string, lines: readonly string[]): void {
 /** For the person who waits. */
 export function say(text: string): void {
   process.stdout.write(`${text}\n`);
+}
+
+/** Wall time and CPU time. The latter is the whole machine's, since containers are no children of a test. */
+interface Elapsed {
+  readonly wallMs: number;
+  readonly cpuMs: number;
+}
+
+function startStopwatch(): () => Elapsed {
+  const [wallMs, cpuMs] = [performance.now(), busyMs()];
+  return () => ({ wallMs: performance.now() - wallMs, cpuMs: busyMs() - cpuMs });
+}
+
+function busyMs(): number {
+  return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 }
