@@ -2,7 +2,6 @@
  * Checks the options of a call, and rejects unknown ones. A mistyped option would otherwise be ignored, so
  * that an append could resolve with another write concern than its caller wanted.
  */
-import { nearestName } from '#process/nearest';
 
 /** The set of a call's option names. The type makes the compiler report a name that is missing. */
 export type Names<Options> = Readonly<Record<keyof Options, true>>;
@@ -20,10 +19,7 @@ export function checked<Options extends object>(call: string, options: Options, 
     throw new TypeError(`timeoutMs must be a number of milliseconds, not ${timeoutMs}`);
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(names, name));
   if (unknown === undefined) return options;
-  const known = Object.keys(names);
-  const near = nearestName(unknown, known);
-  const remedy = near === null ? `it has ${known.join(', ')}` : `did you mean ${near}?`;
-  throw new TypeError(`${call} has no option ${unknown}; ${remedy}`);
+  throw new TypeError(`${call} has no option ${unknown}; it has ${Object.keys(names).join(', ')}`);
 }
 
 /** @throws TypeError unless each option is undefined or a whole number of 1 or more */

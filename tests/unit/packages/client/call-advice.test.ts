@@ -149,11 +149,6 @@ describe('an append', () => {
     const [{ seq }] = await all(log.read());
     expect(await log.append('2', { expectedSeq: seq })).toMatchObject({ seq: 2 });
   });
-
-  it('with a misspelt option is stored with the suggested one', async () => {
-    const name = await advised(log.append('1', { streem: 's' }), /did you mean (\w+)\?/);
-    expect(await log.append('1', { [name]: 's' })).toMatchObject({ version: 1 });
-  });
 });
 
 describe('an update', () => {

@@ -9,8 +9,7 @@ beforeEach(() => asked.mockReset());
 test.each<[given: unknown, complaint: string]>([
   [URLS[0], 'RlogClient takes its options as an object, not http://127.0.0.1:8000'],
   [undefined, 'RlogClient takes its options as an object, not undefined'],
-  [{ url: URLS }, 'RlogClient has no option url; did you mean urls?'],
-  [{ urls: URLS, password: 'x' }, 'RlogClient has no option password; it has urls, token, retryMs, fetch'],
+  [{ url: URLS }, 'RlogClient has no option url; it has urls, token, retryMs, fetch'],
   [{ urls: 'http://127.0.0.1:8000' }, "urls must be a list of nodes, such as ['http://127.0.0.1:8000']"],
   [{ urls: [] }, "urls must be a list of nodes, such as ['http://127.0.0.1:8000']"],
   [{ urls: [undefined] }, 'urls must be http:// or https:// URLs, and "undefined" is none'],
@@ -26,12 +25,13 @@ test('an address without a scheme is http, as on the command line', async () => 
 });
 
 const wrong = { W: 1 } as object;
+const APPEND_HAS = 'it has signal, timeoutMs, w, expectedSeq, id, stream, type, headers, expectedVersion, position';
 
 test.each<[call: string, run: (log: RlogClient) => Promise<unknown>, remedy: string]>([
-  ['append', (log) => log.append('x', wrong), 'did you mean w?'],
-  ['append', (log) => log.session().append('x', wrong), 'did you mean w?'],
-  ['appendMany', (log) => log.appendMany(['x'], wrong), 'did you mean w?'],
-  ['waitFor', (log) => log.waitFor(1, wrong), 'did you mean w?'],
+  ['append', (log) => log.append('x', wrong), APPEND_HAS],
+  ['append', (log) => log.session().append('x', wrong), APPEND_HAS],
+  ['appendMany', (log) => log.appendMany(['x'], wrong), 'it has signal, timeoutMs, w, expectedSeq'],
+  ['waitFor', (log) => log.waitFor(1, wrong), 'it has signal, timeoutMs, w'],
   [
     'read',
     (log) => log.read(wrong).next(),
@@ -80,7 +80,7 @@ const update = { streams: ['a'], initial: () => 0, evolve: () => 0, decide: () =
 
 test.each<[complaint: string, run: (log: RlogClient) => unknown]>([
   ['handler must be a function', (log) => log.consume('a', {} as never)],
-  ['did you mean stream?', (log) => log.consume('a', { streams: 'b' } as never, () => [])],
+  ['has no option streams; it has', (log) => log.consume('a', { streams: 'b' } as never, () => [])],
   ['batchSize must be a whole number', (log) => log.consume('a', { batchSize: 0 }, () => [])],
   ['needs another name', (log) => log.consume('a', { stream: 'a' }, () => [])],
   ["a stream's name is a string", (log) => log.streamInfo('..')],
