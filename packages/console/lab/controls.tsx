@@ -11,7 +11,6 @@ import { useConsole } from '../page/state/console-state';
 import type { Setup } from './cluster/setup';
 import { BrokerControls } from './controls/broker-controls';
 import { ClusterForm } from './controls/cluster-form';
-import { Invitation } from './controls/invitation';
 import { NetworkMap } from './controls/network-map';
 import { NodeControls } from './controls/node-controls';
 import { RunReport } from './controls/run-report';
@@ -106,4 +105,23 @@ function describeChecks({ setup, failure, isFullyChecked }: LabStatus): string {
   if (failure !== null) return 'An invariant is violated. This should never happen: please report the link.';
   if (isFullyChecked) return 'Every step is checked against the invariants of the log. None is violated.';
   return 'Data was lost. Every step is checked against the invariants that hold after any loss. None is violated.';
+}
+
+/** Says what the lab is, and invites a first-time visitor to play the first scene. */
+function Invitation({ first }: { readonly first: SceneTitle }) {
+  return (
+    <section class="lab-invitation" aria-labelledby="lab-invitation">
+      <h3 id="lab-invitation">See how a replicated log works</h3>
+      <p>
+        A master copies every entry to its secondaries through RabbitMQ. Here the real replication code runs on a
+        simulated network, and short scenes show what happens when messages get lost and nodes fail.
+      </p>
+      <p class="lab-line">
+        <a class="lab-start" href={`#lab?scene=${first.id}`}>
+          Play the first scene: {first.title}
+        </a>
+        <span class="quiet">Or experiment with the cluster below: send an entry, and break things.</span>
+      </p>
+    </section>
+  );
 }

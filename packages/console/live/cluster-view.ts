@@ -7,10 +7,10 @@
  * report's time of arrival, so clock skew does no harm.
  */
 
-import type { MasterReport, NodeReport, ReportedMember } from '#node/state/report';
-import type { ClusterView, NodeState, NodeView } from '../model/view';
+import type { MasterReport, NodeReport, ReportedMember, ReportedSetup } from '#node/state/report';
+import { topologyOf } from '#protocol/topology';
+import type { BrokerObject, BrokerView, ClusterView, NodeState, NodeView } from '../model/view';
 import { appendsAmong } from '../model/waiting';
-import { brokerView } from './broker-view';
 import type { KnownNode, KnownState } from './known-state';
 
 /** The latest report of a node that can currently be read. */
@@ -202,4 +202,24 @@ function stateOf(own: NodeReport | null, member: ReportedMember | null): NodeSta
     case 'passive':
       return member === null || member.status === 'Healthy' ? 'recovering' : member.status;
   }
+}
+
+/** Names the log's exchange and queues, and links them to RabbitMQ's management UI. */
+export function brokerView(
+  { logName, management }: Pick<ReportedSetup, 'logName' | 'management'>,
+  nodes: readonly string[],
+): BrokerView {
+  const topology = topologyOf(logName);
+  const ui = management !== null && /^https?:\/\//.test(management.url) ? management : null;
+  const object = (kind: 'exchanges' | 'queues', name: string): BrokerObject => ({
+    name,
+    url: ui && `${ui.url}/#/${kind}/${encodeURIComponent(ui.vhost)}/${encodeURIComponent(name)}`,
+  });
+  return {
+    logName,
+    url: ui && `${ui.url}/`,
+    exchange: object('exchanges', topology.entriesExchange),
+    replies: object('queues', topology.repliesQueue),
+    queues: Object.fromEntries(nodes.map((node) => [node, object('queues', topology.entriesQueue(node))])),
+  };
 }

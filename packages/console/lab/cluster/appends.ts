@@ -7,6 +7,7 @@
 
 import type { AppendOutcome } from '#console/model/source';
 import type { AnsweredAppends } from '#console/model/view';
+import { LATENCY_BOUNDS_MS } from '#console/model/view';
 import type { AppendAnswer } from '#master/core/events';
 import { fieldFaults } from '#protocol/entry';
 import { capitalLabel } from '#protocol/node-label';
@@ -14,7 +15,6 @@ import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
 import type { ClientStatus } from '../play/calls';
 import type { ActOf } from './acts';
-import { AnswerCounts } from './answer-counts';
 import { endingOf, lostConnection } from './append-endings';
 import { foremostMaster } from './leader';
 
@@ -181,4 +181,23 @@ export class Appends {
 
 function clientOf({ message, w }: Append, state: ClientStatus['state'], node: string | null): ClientStatus {
   return { message, w, state, node };
+}
+
+/** Counts acknowledged appends by write concern and latency, in the form of a real node's histogram. */
+class AnswerCounts {
+  /**
+   * The cumulative buckets of each write concern: one for each of `LATENCY_BOUNDS_MS`, and then the total.
+   */
+  private readonly within = new Map<string, number[]>();
+
+  get all(): readonly AnsweredAppends[] {
+    return [...this.within].map(([w, within]) => ({ w, within: [...within] }));
+  }
+
+  add(w: number | string, elapsedMs: number): void {
+    const counts = this.within.get(`${w}`) ?? Array.from({ length: LATENCY_BOUNDS_MS.length + 1 }, () => 0);
+    this.within.set(`${w}`, counts);
+    for (let at = 0; at < counts.length; at += 1)
+      if (elapsedMs <= (LATENCY_BOUNDS_MS[at] ?? Number.POSITIVE_INFINITY)) counts[at] = (counts[at] ?? 0) + 1;
+  }
 }

@@ -1,6 +1,7 @@
 /** Builds the console's `NodeView` for one node of a simulated world. */
 
 import type { Faults, NodeState, NodeView } from '#console/model/view';
+import { duration } from '#console/page/format';
 import { NO_HARD_STATE } from '#protocol/hard-state';
 import { logIdOf } from '#protocol/identity';
 import type { LogRecord, Voter } from '#protocol/record';
@@ -10,7 +11,6 @@ import { isSame } from '#simulator/model/records';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { SimProcess } from '#simulator/model/sim-process';
 import type { World } from '#simulator/model/world';
-import { injectedFault } from './injected-fault';
 
 /** The facts about the whole cluster that the view of each node needs. */
 export interface NodeContext {
@@ -212,4 +212,28 @@ function troubleOf(id: string, world: World): string | null {
     ...(extraMs > 0 ? [`Its disk takes ${extraMs / 1000} s longer.`] : []),
   ];
   return troubles.length === 0 ? null : troubles.join(' ');
+}
+
+type Injected = NonNullable<NodeView['injected']>;
+
+const outage = (word: string): Injected => ({ word, isOutage: true });
+const impairment = (word: string): Injected => ({ word, isOutage: false });
+
+/**
+ * Names the most serious fault that the lab has injected into a running node, for the node's label. Returns
+ * null if the node is not running or has none of these faults.
+ * @param faults the settings of the node's fault injector, or null if it has none
+ */
+function injectedFault(id: string, world: World, faults: Faults | null): Injected | null {
+  const process = world.processes.get(id);
+  if (process === undefined) return null;
+  if (process.isFrozen) return outage('Frozen');
+  if (world.isBarred(id)) return outage('Cut off');
+  if (process.disk.full) return outage('Disk full');
+  if (process.disk.extraMs > 0) return impairment('Slow disk');
+  if (faults === null) return null;
+  if (faults.paused) return impairment('Takes no entries');
+  if (faults.dropRate > 0) return impairment('Loses entries');
+  if (faults.failRate > 0) return impairment('Fails before its ack');
+  return faults.delayMs > 0 ? impairment(`Delayed by ${duration(faults.delayMs)}`) : null;
 }

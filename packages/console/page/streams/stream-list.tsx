@@ -2,14 +2,13 @@
  * Shows one page of streams. The page does not follow the log, so that rows do not move under the pointer.
  */
 import { useState } from 'preact/hooks';
-import type { StreamsCursor } from '#console/model/log-reader';
+import type { LogReader, StreamsCursor, StreamsPage } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
 import { count } from '../format';
 import { linkTo } from '../messages/address';
 import { Refused } from '../messages/refused';
 import { useRead } from '../messages/use-read';
 import { hrefOf } from '../state/route';
-import { type FilledPage, fillPage } from './fill-page';
 
 interface StreamListProps {
   readonly node: NodeView;
@@ -80,4 +79,37 @@ function statusOf(page: FilledPage | undefined, isOlderPage: boolean): string {
   if (next !== null) return `${isSearching ? 'Searching… ' : ''}${found}, back to seq ${count(next.from + 1)}`;
   if (streams.length === 0) return isOlderPage ? 'No older streams' : 'No streams found';
   return isOlderPage ? `The oldest ${found}` : found;
+}
+
+const ROWS_MAX = 50;
+/**
+ * The most requests for one page. This also bounds the time, as a node scans for about a second per request.
+ */
+const REQUESTS_MAX = 10;
+
+interface FilledPage extends StreamsPage {
+  /** Whether this is a partial result, after which more requests follow. */
+  readonly isSearching: boolean;
+}
+
+/**
+ * Requests streams until the page is full, the listing ends, or the requests are used up, because a node's
+ * answer may be short or empty. `report` is called with the partial results. Without `start`, the listing
+ * begins at the newest commit.
+ */
+async function fillPage(
+  reader: Pick<LogReader, 'streams'>,
+  { prefix, start }: { readonly prefix: string | undefined; readonly start: StreamsCursor | undefined },
+  report: (partial: FilledPage) => void,
+): Promise<FilledPage> {
+  let streams: StreamsPage['streams'] = [];
+  let cursor = start;
+  for (let requests = 1; ; requests += 1) {
+    const { streams: more, next } = await reader.streams({ ...cursor, prefix, limit: ROWS_MAX - streams.length });
+    streams = [...streams, ...more];
+    const isSearching = next !== null && streams.length < ROWS_MAX && requests < REQUESTS_MAX;
+    if (!isSearching) return { streams, next, isSearching };
+    report({ streams, next, isSearching });
+    cursor = next;
+  }
 }

@@ -1,5 +1,5 @@
 /** Links to the management UI, from a node's settings to the view. */
-import { brokerView } from '#console/live/broker-view';
+import { brokerView } from '#console/live/cluster-view';
 import { managementOf } from '#node/state/node-facts';
 
 test.each([

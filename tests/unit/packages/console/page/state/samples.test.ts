@@ -1,11 +1,11 @@
 /** The curves of the last minutes. */
 import { LATENCY_BOUNDS_MS } from '#console/model/view';
-import { percentile } from '#console/page/state/latency';
 import {
   addSample,
   concerns,
   lag,
   latency,
+  percentile,
   rateOf,
   SAMPLES_MAX,
   type Sample,
