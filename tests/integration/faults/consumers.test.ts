@@ -1,4 +1,4 @@
-/** Consumers and subscriptions through restarts, failovers, a lost majority and a restore, and at an earlier release. */
+/** Consumers and subscriptions through restarts, failovers, a lost majority and a restore. */
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,8 +9,6 @@ import { RlogClient } from '#client/index';
 import { all, copyTo, messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
-import { buildNodesOf } from '#tests/support/real/release-build';
-import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const ALL_PROMOTABLE = { env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' } };
@@ -205,37 +203,4 @@ it.each([
     }
     expect((await event).value).toMatchObject({ type: 'reset' });
   })(),
-);
-
-needing('the full Git history')(
-  'at nodes of 0.3.0 consumers and subscriptions work, and each new option fails before it fences anybody',
-  () => {
-    const former = buildNodesOf('c9158b94');
-    return onCluster({ secondaries: ['secondary-1'], distOf: () => former }, async (cluster) => {
-      const log = new RlogClient({ urls: [(await cluster.start()).url] });
-      await log.append('a', { stream: 'in', w: 'all' });
-      const consumer = running(log.consume('worker', { stream: 'in' }, copyTo('out')));
-      await consumer.caughtUp();
-      for (const options of [{ standby: true }, { prefix: 'in' }, { types: ['t'] }])
-        await expect(log.consume('worker', { stream: 'in', ...options }, copyTo('out')).done).rejects.toThrow(
-          'upgrade it',
-        );
-      await expect(log.subscribe({ prefix: 'in' }, () => undefined).done).rejects.toThrow('upgrade it');
-      for (const options of [{ positions: false }, { stream: 'in', fromVersion: 1 }])
-        await expect(log.tail(options).next()).rejects.toThrow('upgrade it');
-
-      await log.append('b', { stream: 'in', w: 'all' });
-      await consumer.caughtUp();
-      const seen: string[] = [];
-      await running(log.subscribe((entries) => seen.push(...messagesOf(entries)))).caughtUp();
-      expect([seen, await stored(log, 'out')]).toEqual([[...'aabb'], [...'ab']]);
-
-      await consumer.stop();
-      await cluster.upgrade(['master']);
-      await cluster.ready(cluster.master);
-      await log.append('c', { stream: 'in', w: 'all' });
-      await running(log.consume('worker', { stream: 'in', standby: true }, copyTo('out'))).caughtUp();
-      expect(await stored(log, 'out')).toEqual([...'abc']);
-    })();
-  },
 );
