@@ -11,7 +11,7 @@ const INCLUDED = [
   'packages/cli',
   'packages/client',
   'packages/launcher',
-  'tests/contract/release./stored-keys/written-types.ts',
+  'tests/contract/releases/stored-keys/written-types.ts',
 ];
 
 export class Source {

@@ -69,7 +69,7 @@ function isWritten(call: ts.CallExpression): boolean {
 function namedTypes(source: Source): string[] {
   const { checker } = source;
   return source
-    .exportsOf('tests/contract/release./stored-keys/written-types.ts')
+    .exportsOf('tests/contract/releases/stored-keys/written-types.ts')
     .flatMap((table) => checker.getDeclaredTypeOfSymbol(table).getProperties())
     .flatMap((row) => namesOfType(checker, checker.getTypeOfSymbol(row)).map((name) => `${row.name} ${name}`));
 }
