@@ -19,7 +19,7 @@
 
 import type { MasterEffect } from '#master/core/events';
 import type { Entry } from '#protocol/entry';
-import { entryOf, type LogFormat, type LogRecord } from '#protocol/record';
+import { entryOf, type LogRecord } from '#protocol/record';
 import { Availability } from './checks/availability';
 import { BrokenInvariant } from './checks/broken-invariant';
 import { consumptionFault } from './checks/consumption';
@@ -33,6 +33,7 @@ import { Slowness } from './checks/slowness';
 import { Violation } from './checks/violation';
 import { Clients } from './model/clients';
 import { MasterProcess } from './model/master-process';
+import { writeOldLog } from './model/old-log';
 import { isSame } from './model/records';
 import type { SimProcess } from './model/sim-process';
 import { CONSUMER, StreamClients } from './model/stream-clients';
@@ -48,7 +49,6 @@ import {
 } from './nemesis/profile';
 import { follow } from './nemesis/schedules';
 import { Trimmer } from './nemesis/trimmer';
-import { planUpgrade } from './nemesis/upgrader';
 import { type Course, Playback } from './playback';
 import { SeededRandom } from './seeded-random';
 
@@ -116,6 +116,7 @@ const SLOW_SHARE = 0.2;
 const IN_FLIGHT_SLACK = 20_000;
 /** The limit on a log's control records. A run's elections, trims and membership changes write far fewer. */
 const CONTROL_RECORDS_MAX = 2_000;
+const OLD_ENTRIES_MAX = 20;
 
 /** Runs a simulation from start to end. */
 export function simulate(options: SimulationOptions): RunResult {
@@ -174,7 +175,6 @@ export class Simulation {
       inMemory,
       inFlightBytesMax,
       idRetention,
-      logFormat: this.profile.logFormat,
       messageBytesMax: this.profile.messageBytesMax,
       tickMs,
       timers: this.profile.timers ?? {},
@@ -189,7 +189,7 @@ export class Simulation {
       // The checker counts the records in a reorder buffer, so its byte limit is converted at 60 bytes each.
       { inFlightBytes: inFlightBytesMax + IN_FLIGHT_SLACK, bufferedRecords: bufferBytesMax / 60 },
       {
-        appeared: (record, format) => this.appeared(record, format),
+        appeared: (record) => this.appeared(record),
         halted: (node) => this.halted(node),
         changing: (process) => this.changing(process),
         stepped: (process, effects) => {
@@ -214,6 +214,7 @@ export class Simulation {
     });
     this.streamClients = new StreamClients(world, this.clients, random.split('stream clients'));
     this.trimmer = new Trimmer(world, random.split('trims'), this.profile.hasStreams);
+    if (this.profile.hasOldLog) this.beginWithOldLog(random.split('old log'));
     this.playback = new Playback(world.timeline, this.script());
   }
 
@@ -254,6 +255,19 @@ export class Simulation {
     };
   }
 
+  /** Puts a log of format 2 on the disks. Its committed entries count as acknowledged, and must survive. */
+  private beginWithOldLog(random: SeededRandom): void {
+    const { world, history, checker } = this;
+    const texts = Array.from({ length: random.below(OLD_ENTRIES_MAX) }, (_, at) => `old ${at + 1}`);
+    const committed = random.below(texts.length + 1);
+    const uncommittedOf = (): number => random.below(texts.length - committed + 1);
+    for (const node of writeOldLog(world, { texts, committed, uncommittedOf })) checker.lost(world.diskOf(node));
+    for (const [at, operation] of texts.map((text) => history.begin([text])).entries()) {
+      history.try(operation);
+      if (at < committed) history.recordAcknowledged(operation, { seq: at + 1, isSafe: true });
+    }
+  }
+
   /**
    * Calls `run`, and records a broken rule as the run's failure. Returns null if the run is over or fails.
    */
@@ -282,10 +296,7 @@ export class Simulation {
     clients.start();
     readers.start();
     this.trimmer.start();
-    if (profile.hasStreams) {
-      this.streamClients.start();
-      planUpgrade(nemesis, nemesis.random.split('upgrade'));
-    }
+    if (profile.hasStreams) this.streamClients.start();
     follow(profile.schedule, nemesis);
     if (profile.wild !== null && profile.schedule !== 'random') nemesis.startRandom(2 * profile.calmMs);
     // In the `amnesia` profile, all stores are in memory and are lost at once.
@@ -539,14 +550,14 @@ export class Simulation {
   }
 
   /** Checks a record when the first node stores it, and reports its entry to the history. */
-  private appeared(record: LogRecord, format: LogFormat): void {
+  private appeared(record: LogRecord): void {
     const controlRecords = record.index - record.seq;
     if (controlRecords > CONTROL_RECORDS_MAX) throw new Violation('bounds', 'control records without end');
     if (record.control !== null) return;
     const { bytes } = record;
     const entry = this.entries.get(bytes) ?? entryOf(bytes);
     this.entries.set(bytes, entry);
-    this.history.recordEntry(entry, format);
+    this.history.recordEntry(entry);
   }
 
   /** Ends the open appends at a master that the nemesis is about to kill. */

@@ -70,7 +70,6 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     ),
     trim,
     leases: () => parts.leases.current(),
-    upgrade: () => operators.upgrade(),
     // A promotable node replaces `transfer` with its own method, which calls `handOver` and then changes the
     // role.
     transfer: async () => ({ outcome: 'impossible', detail: FIXED_ROLE }),
@@ -96,7 +95,7 @@ function statusOf(
   { settings, store }: NodeContext<MasterSettings>,
   rejected: () => number,
 ): Status {
-  const { machine, view, driver, broker, requests, appends, queues, retention, outdated } = parts;
+  const { machine, view, driver, broker, requests, appends, queues, retention } = parts;
   const members = () => memberHealth(view, queues, performance.now());
   const exposure = () => exposureNow(view, members(), store, parts.timestampNow).catch(nullIfUnreadable);
   const reporter = new MasterReporter({
@@ -122,7 +121,7 @@ function statusOf(
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };
-      const conditions = { outdated: outdated.names, shortage, losses, hindrances, policiesUnknown, counted };
+      const conditions = { shortage, losses, hindrances, policiesUnknown, counted };
       const body = masterHealth({ view, settings, members: members(), ...conditions }, performance.now());
       return { ...body, ...scrubOf(store), grants: grantsFingerprint(settings.http) };
     },

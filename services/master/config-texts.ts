@@ -17,9 +17,6 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
   QUORUM_APPEND: {
     does: '`false` disables voting and the read-only mode, and can lose acknowledged entries. For demonstrations only.',
   },
-  LOG_FORMAT: {
-    does: '[Format](../operations/upgrade.md#upgrading-the-log-format) of a new log: `3`, or `2` so that older releases can join. It never changes an existing log. A non-numeric value is ignored with a warning.',
-  },
   STANDBY: {
     does: 'Set `true` on every master process but one. A [standby](../operations/availability.md#standby-master) can take over a log but never bootstraps one.',
   },

@@ -4,7 +4,6 @@
  */
 
 import { ageOf, quantityOf, UNIT_HINTS } from '#process/config/quantities';
-import { isLoggerFormat } from '#process/config/warnings';
 import {
   DURATION_MS_MAX,
   missedHeartbeatsMs,
@@ -24,7 +23,6 @@ import {
   settingField,
 } from '#process/settings';
 import { ENTRY_BYTES_LIMIT } from '#protocol/limits';
-import type { LogFormat } from '#protocol/record';
 import { isInMemory } from '#protocol/store-kind';
 import { QUEUE_TYPES, type QueueType, type StreamBounds } from '#protocol/topology';
 import { nodeCount, parseWriteConcern, type WriteConcern } from '#protocol/write-concern';
@@ -52,8 +50,6 @@ export interface MasterSettings extends NodeSettings {
   readonly defaultWriteConcern: WriteConcern;
   /** If false, there is no voting and no read-only mode, so acknowledged entries can be lost. */
   readonly quorumAppend: boolean;
-  /** The format that this node gives a log if it bootstraps one. */
-  readonly logFormat: LogFormat;
   /** A standby is a second master process of the log. It can take a log over, but never bootstraps one. */
   readonly standby: boolean;
   readonly suspectAfterMs: number;
@@ -91,11 +87,6 @@ export const MASTER_FIELDS = {
     return value === null ? wrong(text, 'must be a whole number of 1 or more, majority or all') : { value };
   }, 'all'),
   QUORUM_APPEND: flagField(true),
-  LOG_FORMAT: settingField<string>((text) => {
-    // Logging libraries also read LOG_FORMAT, so a value such as `json` is ignored.
-    const value = isLoggerFormat(text) ? '3' : text.trim();
-    return value === '2' || value === '3' ? { value } : wrong(text, 'must be one of 2, 3');
-  }, '3'),
   STANDBY: flagField(false),
   SUSPECT_AFTER_MS: wholeNumberField({ unit: 'ms', min: 1, max: DURATION_MS_MAX, fallback: null }),
   UNHEALTHY_AFTER_MS: wholeNumberField({ unit: 'ms', min: 1, max: DURATION_MS_MAX, fallback: null }),
@@ -244,7 +235,6 @@ export function readMasterSettings(environment: Environment = process.env): Mast
     openMembership: values.OPEN_MEMBERSHIP,
     defaultWriteConcern: values.DEFAULT_W,
     quorumAppend: values.QUORUM_APPEND,
-    logFormat: values.LOG_FORMAT === '2' ? 2 : 3,
     standby: values.STANDBY,
     suspectAfterMs: values.SUSPECT_AFTER_MS,
     unhealthyAfterMs: values.UNHEALTHY_AFTER_MS,

@@ -7,6 +7,7 @@ import { StoreReader } from '#http/reading/store-reader';
 import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
 import { ReplicationLog } from '#node/replication-log';
 import type { NodeContext } from '#node/role';
+import { logEvent } from '#process/logger';
 import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
 import { isInMemory } from '#protocol/store-kind';
 import { topologyOf } from '#protocol/topology';
@@ -35,7 +36,6 @@ import { StoreLookups } from './requests/store-lookups';
 import { lastInputBelow } from './retention/last-input';
 import { Retention } from './retention/retention';
 import { VoterClocks } from './retention/voter-clocks';
-import { OutdatedNodes } from './status/outdated-nodes';
 import { MasterTracing } from './tracing';
 
 type Context = NodeContext<MasterSettings>;
@@ -55,7 +55,7 @@ export function createParts(context: Context) {
   const core = createCore(context, late);
   const { view, reader, clocks } = core;
   const { requests, operators, pending, appends } = createRequests(core, context, late);
-  const { broker, outdated } = createBroker(core, context, late);
+  const broker = createBroker(core, context, late);
   const queues = createQueueWatch(view, context);
   const { retention: bounds } = settings;
   const stream = createStream(core, context);
@@ -70,7 +70,7 @@ export function createParts(context: Context) {
     bounds === null ? null : new Retention({ node: settings.nodeId, bounds, store, reader, view, clocks, trim, trace });
   const backups = new BackupSource({ ...context, view });
   const driven = { ...core, backups, broker, queues, retention, requests, pending, operators };
-  const all = { ...driven, driver: new MasterDriver({ ...context, ...driven }), appends, outdated, stream, trim };
+  const all = { ...driven, driver: new MasterDriver({ ...context, ...driven }), appends, stream, trim };
   return all;
 }
 
@@ -128,10 +128,7 @@ function createRequests({ view, lookups, dispatch, tracing, timestampNow }: Core
 
 function createBroker({ view, dispatch, tracing, clocks }: Core, context: Context, late: Late) {
   const { settings, logger } = context;
-  // A node whose release is too old sends messages that count as malformed. Such a node is listed in
-  // `/health` until its first valid message.
-  const outdated = new OutdatedNodes(logger);
-  const broker = new MasterBroker(
+  return new MasterBroker(
     {
       tracing,
       ...adapterOptionsOf(settings, context.brokers),
@@ -152,19 +149,17 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
       troubleChanged: (reason) => dispatch({ type: 'brokerTrouble', reason }),
       messageLimitChanged: (bytesMax) => dispatch({ type: 'messageLimit', bytesMax }),
       message: (message, replyTo, sentAt, mayBeOvertaken) => {
-        if ('node' in message) outdated.noteUpgraded(message.node);
         // The clock is read from every message of a member, including its vote. A new master thus knows the
         // members' time before its first append.
         if ('node' in message && sentAt !== null && view.members.includes(message.node))
           clocks.record(message.node, sentAt, performance.now());
         late().driver.receive(message, replyTo, mayBeOvertaken);
       },
-      malformed: (what) => outdated.noteMalformed(what),
+      malformed: (what) => logEvent(logger, 'warn', 'wire.malformed', what),
       callbackThrew: context.fail,
       trace: traceTo(logger),
     },
   );
-  return { broker, outdated };
 }
 
 /** Creates the publisher of the committed stream, or returns null if COMMITTED_STREAM is off. */

@@ -9,7 +9,7 @@ import type { MasterReport } from '#node/state/report';
 import type { BackupSource } from '#storage/backup/source';
 import type { ConcernRequest, Outcome, UnitListener, UnitRun } from './core/append';
 import type { ForcePlan } from './core/election/force';
-import type { MemberChange, ReadIndex, Transfer, Trim, TrimOptions, Upgrade } from './core/events';
+import type { MemberChange, ReadIndex, Transfer, Trim, TrimOptions } from './core/events';
 import type { Exposure } from './core/members/exposure';
 import type { WhatIf } from './core/members/what-if';
 import type { Refused } from './core/refusals';
@@ -102,10 +102,6 @@ export interface MasterPort {
   trim(before: number, options?: Pick<TrimOptions, 'purge'>): Promise<Trim>;
   /** Returns the leases of the current leadership, or a refusal if this node does not lead. */
   leases(): LeaseTable | Refused;
-  /**
-   * Upgrades the log to format 3. Resolves when the upgrade is committed, or with the reason for a failure.
-   */
-  upgrade(): Promise<Upgrade>;
   /** Resolves with what a force would do at this moment, including the entries that it would lose. */
   forcePlan(begin: 'best' | 'new'): Promise<ForcePlan>;
   /**

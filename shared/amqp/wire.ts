@@ -6,7 +6,6 @@
  * described by its type and size, without its body. The caller counts, reports and drops it.
  */
 import type { Message, Options } from 'amqplib/callback_api';
-import { NAME_PATTERN } from '#protocol/topology';
 import { decodeWire, encodeWire, WireError } from '#protocol/wire/codec';
 import type { WireMessage } from '#protocol/wire/messages';
 
@@ -18,8 +17,6 @@ export interface Malformed {
   /** The queue that it was delivered from. */
   readonly queue: string;
   readonly what: string;
-  /** The sender's node id (`app_id`) if the sender runs a release without log ids, and null otherwise. */
-  readonly outdatedNode: string | null;
 }
 
 /** The properties of an outgoing message that its content does not determine. */
@@ -65,14 +62,8 @@ export function readWire(
   } catch (error) {
     const what = error instanceof WireError ? error.message : `could not be read: ${String(error)}`;
     const kind = typeof type === 'string' ? type.slice(0, 80) : null;
-    const isOutdated = error instanceof WireError && error.isOutdated;
-    const outdatedNode = isOutdated && isNodeId(properties.appId) ? properties.appId : null;
-    return { malformed: { type: kind, bytes: content.length, queue, what: what.slice(0, 500), outdatedNode } };
+    return { malformed: { type: kind, bytes: content.length, queue, what: what.slice(0, 500) } };
   }
-}
-
-function isNodeId(value: unknown): value is string {
-  return typeof value === 'string' && NAME_PATTERN.test(value);
 }
 
 /**

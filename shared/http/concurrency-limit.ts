@@ -47,7 +47,7 @@ export class ConcurrencyLimit {
 
 /**
  * Creates the node-wide limit on waiting requests. These include reads that wait for a seq or a read round,
- * requests for an entry's replication, membership changes, trims and upgrades. Appends do not count.
+ * requests for an entry's replication, membership changes and trims. Appends do not count.
  */
 export function waitingLimit(max: number): ConcurrencyLimit {
   return new ConcurrencyLimit(max, 'requests wait here');

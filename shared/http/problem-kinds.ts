@@ -83,7 +83,7 @@ export const PROBLEM_KINDS = {
     status: 409,
     title: 'The log cannot be trimmed there',
     meaning:
-      'Some of the entries are not committed yet, or some nodes are not known to support trimming: they run an older release, or keep the log in memory.',
+      'Some of the entries are not committed yet, or some nodes are not known to support trimming: they keep the log in memory, or have not connected yet.',
     remedy: 'See "detail". Retry once the entries are committed and all members have connected.',
   },
   notPurged: {
@@ -91,15 +91,8 @@ export const PROBLEM_KINDS = {
     status: 504,
     title: 'Some nodes have not purged the entries',
     meaning:
-      'The log is trimmed to "first", but the nodes in "nodes" have not confirmed that the bytes are gone: they are down, behind, or run an older release.',
+      'The log is trimmed to "first", but the nodes in "nodes" have not confirmed that the bytes are gone: they are down or behind.',
     remedy: 'They purge by themselves once they can. Repeat the request to confirm it.',
-  },
-  notUpgradable: {
-    name: 'not-upgradable',
-    status: 409,
-    title: 'The log cannot be upgraded yet',
-    meaning: 'The members in "nodes" run an older release, or have not connected to this master yet.',
-    remedy: 'Start them on this release, or remove them from the log. Then retry.',
   },
   methodNotAllowed: {
     name: 'method-not-allowed',
@@ -187,14 +180,6 @@ export const PROBLEM_KINDS = {
     meaning: '"position" is above "commit", so a failover could still replace the entries that it covers.',
     stored: UNMET_CONDITION,
     remedy: 'Read with committed=true, and store only the seqs of entries read that way.',
-  },
-  notUpgraded: {
-    name: 'not-upgraded',
-    status: 409,
-    title: 'The log has not been upgraded',
-    meaning: 'The append has a stream, a type or headers, which need log format 3. This log has format 2.',
-    stored: UNMET_CONDITION,
-    remedy: 'Upgrade every node, then run "rlog upgrade".',
   },
   ownNode: {
     name: 'own-node',

@@ -11,7 +11,7 @@
 
 import { headersFault, POSITION_BYTES_MAX, streamNameFault } from './stream';
 
-/** The fields that a client gives an entry, besides its id. All but `message` need log format 3. */
+/** The fields that a client gives an entry, besides its id. */
 export interface EntryContent {
   readonly stream?: string | undefined;
   /** The kind of event; 1–128 printable characters. */
@@ -132,11 +132,6 @@ export function stampedEntry(stamp: EntryStamp, content: EntryContent): Entry {
  */
 export function isSameEntry(entry: Entry, asked: NewEntry): boolean {
   return (['id', 'stream', 'type', 'position', 'message'] as const).every((name) => entry[name] === asked[name]);
-}
-
-/** Whether a log of format 2 can hold the content. */
-export function isPlainContent({ stream, type, headers, position }: EntryContent): boolean {
-  return stream === undefined && type === undefined && headers === undefined && position === undefined;
 }
 
 /**

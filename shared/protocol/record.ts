@@ -6,7 +6,7 @@
  * - `epoch` is the first record of a master's epoch (Raft: no-op).
  * - `members` holds a new configuration (Raft: configuration entry).
  * - `trim` deletes the beginning of the log.
- * - `format` upgrades the log to format 3.
+ * - `format` begins format 3. Every master writes it if the log lacks it.
  *
  * A record is encoded once, as one line of JSON that begins with its seq and epoch. The store keeps these
  * bytes, a batch carries them and a reader gets them, so no step has to parse a message in order to pass it
@@ -124,10 +124,7 @@ export function trimControl({ first, idsFrom, purge, lastInput }: TrimBounds): T
 /** Format 3 adds units and streams. A log without a format record has format 2. */
 export type LogFormat = 2 | 3;
 
-/**
- * Entries after this record may have the fields of format 3. A node of an older release cannot decode the
- * record, and stops there.
- */
+/** Only the entries after this record can have a stream, a type, headers or a `part`. */
 export interface FormatControl {
   readonly control: 'format';
   readonly format: 3;

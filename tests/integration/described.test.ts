@@ -103,7 +103,6 @@ const ASKED: Readonly<Record<string, readonly Asked[]>> = {
     { method: 'DELETE', path: '/leases/mailer?holder=a' },
     { method: 'DELETE', path: '/leases/mailer' },
   ],
-  'POST /log/upgrade': [sent('POST', '/log/upgrade', { format: 3 }), sent('POST', '/log/upgrade', { format: 2 })],
   // Only now every member is known to understand it.
   'POST /log/trim': [
     sent('POST', '/log/trim', { before: 3 }),

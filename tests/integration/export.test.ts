@@ -52,8 +52,6 @@ async function readStreams(node) {
 
 async function copyStreams(source, target) {
   const lines = await linesOf(source, 'export --from 1501');
-  expect(await run(target, 'import', lines)).toMatchObject(refusal(/line 1 .*rlog upgrade.*; 0 entries/));
-  await linesOf(target, 'upgrade --yes');
   expect(await run(target, 'import', lines.slice(0, 6))).toMatchObject(refusal(/line 6 .*input ends.*; 5 entries/));
   expect(await run(target, 'import', lines)).toMatchObject(refusal(/line 8 .*--drop-positions.*; 7 entries/));
   const [result] = await linesOf(target, 'import --drop-positions --json', lines);
@@ -96,7 +94,7 @@ it(
     // Into the log that has them: nothing is new.
     expect(await rlog(source, ['import', file])).toMatchObject({ code: 0, out: `${COUNT} entries\tup to ${COUNT}\n` });
 
-    await onCluster({ secondaries: [], env: { LOG_FORMAT: '2' } }, async (to) => {
+    await onCluster({ secondaries: [] }, async (to) => {
       const target = await to.start();
       const stopped = await rlog(target, ['import'], [...lines.slice(0, 1_200), 'not json']);
       expect(stopped).toMatchObject({

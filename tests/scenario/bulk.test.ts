@@ -10,7 +10,7 @@ const bulk = (count: number) =>
 const LARGE = bulk(BATCH_RECORDS_MAX + 100);
 
 function ready(options: SimOptions = {}): SimCluster {
-  const cluster = new SimCluster({ logFormat: 3, ...options });
+  const cluster = new SimCluster(options);
   cluster.start(...new Set(['master', ...cluster.members]));
   cluster.runUntil('the master leads', () => cluster.leader === 'master');
   cluster.runUntil('all are voters', () => cluster.masterMachine.view.isConfigurationComplete);

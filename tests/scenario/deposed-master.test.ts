@@ -22,7 +22,7 @@ function ask(cluster: SimCluster, node: string, request: Request, then = (): voi
 
 /** Three voters and one committed entry. */
 function running(options: SimOptions = {}): SimCluster {
-  const cluster = new SimCluster({ logFormat: 3, ...options });
+  const cluster = new SimCluster(options);
   cluster.start(...new Set(['master', ...cluster.members]));
   cluster.runUntil('all are voters', () => cluster.world.masterOf('master')?.machine.view.voters.length === 3);
   ask(cluster, 'master', append([entry('first')]));
@@ -108,7 +108,7 @@ test('with QUORUM_APPEND=false a conflict needs no majority', () => {
 
 describe("a producer's conflict during a broker outage", () => {
   function conflicting() {
-    const cluster = new SimCluster({ logFormat: 3 });
+    const cluster = new SimCluster();
     cluster.start('master', ...cluster.members);
     cluster.run(3_000);
     cluster.stopBroker();

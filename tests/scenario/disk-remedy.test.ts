@@ -6,7 +6,7 @@ const SECONDARIES = ['secondary-1', 'secondary-2'];
 
 /** Three voters of a log of format 3 with ten entries. */
 function ready(options: SimOptions = {}): SimCluster {
-  const cluster = new SimCluster({ logFormat: 3, ...options });
+  const cluster = new SimCluster(options);
   cluster.start(...(options.promotable ?? ['master', ...SECONDARIES]));
   cluster.runUntil('all are voters', () => {
     const { leader } = cluster;

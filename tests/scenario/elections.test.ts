@@ -110,14 +110,14 @@ test('a first write that was torn behind its first record is no log yet', () => 
   // Nobody else must have it, and the broker knows the log by then.
   cluster.start('master', ...cluster.members);
   cluster.slowStore('master', 500);
-  cluster.runUntil('the first records are being written', () => cluster.masterMachine.view.outline.lastIndex === 2);
+  cluster.runUntil('the first records are being written', () => cluster.masterMachine.view.outline.lastIndex === 3);
   for (let tries = 0; cluster.log('master').length !== 1; tries += 1) {
     if (tries === 20) throw new Error('the write is never torn in the middle');
     cluster.kill('master');
     if (cluster.log('master').length !== 1) cluster.wipe('master');
     cluster.start('master');
     if (cluster.log('master').length === 0)
-      cluster.runUntil('it writes again', () => cluster.masterMachine.view.outline.lastIndex === 2);
+      cluster.runUntil('it writes again', () => cluster.masterMachine.view.outline.lastIndex === 3);
   }
   cluster.slowStore('master', 0);
   cluster.runUntil('it leads', () => leads(cluster, 'master'), 10_000);

@@ -221,14 +221,6 @@ test.each([
   expect(cluster.world.diskOf('b').store !== store).toBe(isRenewed);
 });
 
-test('beside a voter that knows no pre-votes, a free lock still leads to an election', () => {
-  const cluster = running();
-  cluster.world.olderNodes.add('c');
-  cluster.tellSecondary('c', { type: 'pause', paused: true });
-  cluster.kill('a');
-  cluster.runUntil('b is elected', () => cluster.world.masterOf('b')?.machine.view.leadership != null, 3_000);
-});
-
 test('votes that take longer than the election timeout still elect a master', () => {
   const cluster = running();
   for (const node of ['b', 'c']) cluster.world.diskOf(node).hardStateMs = 1_500;

@@ -1,43 +1,23 @@
-/** When a log gets its format record, and how the master treats older nodes before and after. */
-import type { Upgrade } from '#master/core/events';
-import type { LogFormat } from '#protocol/record';
-import { type Cores, REAL_CORES } from '#simulator/model/world';
+/** Every log gets its format record: a new one at its bootstrap, and one of format 2 from its next master. */
+import { ControlWriter } from '#master/core/leadership/control-writer';
+import { writeOldLog } from '#simulator/model/old-log';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
 
 const ALL = ['master', 'secondary-1', 'secondary-2'];
+const OLD = ['one', 'two', 'uncommitted'];
+const SHAPES: [string, string[], SimOptions][] = [
+  ['three nodes', ALL, {}],
+  ['an absent secondary', ALL.slice(0, 2), {}],
+  ['a sole master', ['master'], { secondaries: [] }],
+  ['promotable nodes', ['a', 'b', 'c'], { promotable: ['a', 'b', 'c'] }],
+  ['QUORUM_APPEND=false', ['master'], { quorumAppend: false }],
+];
 
-/** Nodes whose messages lack `knowsStreams`. */
-const older = new Set<string>();
-const upgrades = new Map<number, Upgrade>();
-let logFormat: LogFormat;
+afterEach(() => jest.restoreAllMocks());
 
-const cores: Cores = {
-  ...REAL_CORES,
-  master: (settings, start) => {
-    const machine = REAL_CORES.master({ ...settings, logFormat }, start);
-    const step = machine.step.bind(machine);
-    machine.step = (now, event) => {
-      const isOlder = event.type === 'wire' && 'node' in event.message && older.has(event.message.node);
-      const heard = isOlder ? { ...event, message: { ...event.message, knowsStreams: undefined } } : event;
-      const effects = step(now, heard);
-      for (const effect of effects)
-        if (effect.do === 'reply' && effect.to === 'upgrade') upgrades.set(effect.request, effect.reply);
-      return effects;
-    };
-    return machine;
-  },
-};
-
-beforeEach(() => {
-  older.clear();
-  upgrades.clear();
-});
-
-function started(format: LogFormat, nodes = ALL, options: SimOptions = {}): SimCluster {
-  logFormat = format;
-  const cluster = new SimCluster({ ...options, cores });
-  cluster.start(...nodes);
-  settle(cluster);
+function withOldLog(options: SimOptions = {}): SimCluster {
+  const cluster = new SimCluster(options);
+  writeOldLog(cluster.world, { texts: OLD, committed: 2 });
   return cluster;
 }
 
@@ -46,44 +26,44 @@ function settle(cluster: SimCluster): void {
   cluster.run(3_000);
 }
 
-function ask(cluster: SimCluster): number {
-  const request = cluster.world.nextRequest();
-  cluster.tellMaster('master', { type: 'upgrade', request });
-  return request;
+const kinds = (cluster: SimCluster, node = 'master') =>
+  cluster.recordsOf(node).map(({ control }) => control?.control ?? 'entry');
+
+/** A unit in a stream is accepted, and follows the old entries and exactly one format record on every node. */
+function expectMigrated(cluster: SimCluster, nodes = ALL): void {
+  settle(cluster);
+  const unit = ['a', 'b'].map((message) => ({ message, id: null, stream: 's' }));
+  const request = cluster.appendAll(unit, nodes.length, cluster.leader ?? '');
+  cluster.runUntil('the unit is answered', () => cluster.answerOf(request) !== null);
+  expect(cluster.answers.get(request)).toMatchObject({ outcome: 'acknowledged', seq: 5 });
+  for (const node of nodes) {
+    expect(cluster.messages(node)).toEqual([...OLD, 'a', 'b']);
+    const order = kinds(cluster, node).filter((kind) => kind === 'entry' || kind === 'format');
+    expect(order).toEqual(['entry', 'entry', 'entry', 'format', 'entry', 'entry']);
+  }
 }
 
-function answerTo(cluster: SimCluster, request: number): Upgrade | undefined {
-  cluster.runUntil('the upgrade is answered', () => upgrades.has(request));
-  return upgrades.get(request);
+function expectRefusal(cluster: SimCluster): void {
+  const request = cluster.append('early', 1);
+  cluster.runUntil('the append is answered', () => cluster.answerOf(request) !== null);
+  expect(cluster.answers.get(request)).toMatchObject({ outcome: 'refused' });
 }
 
-const upgrade = (cluster: SimCluster) => answerTo(cluster, ask(cluster));
-const kinds = (cluster: SimCluster, node = 'master') => cluster.recordsOf(node).map(({ control }) => control?.control);
+describe('a bootstrap', () => {
+  test.each([...SHAPES, ['memory stores', ALL, { inMemory: true }]])(
+    'writes the format record with %s',
+    (_, nodes, options) => {
+      const cluster = new SimCluster(options);
+      cluster.start(...nodes);
+      settle(cluster);
+      for (const node of nodes) expect(kinds(cluster, node).slice(0, 3)).toEqual(['epoch', 'format', 'members']);
+    },
+  );
 
-describe('bootstrap', () => {
-  test.each<[string, string[], SimOptions]>([
-    ['three nodes', ALL, {}],
-    ['an absent secondary', ALL.slice(0, 2), {}],
-    ['a sole master', ['master'], { secondaries: [] }],
-    ['memory stores', ALL, { inMemory: true }],
-    ['promotable nodes', ['a', 'b', 'c'], { promotable: ['a', 'b', 'c'] }],
-  ])('writes the format record with %s', (_, nodes, options) => {
-    const cluster = started(3, nodes, options);
-    for (const node of nodes) expect(kinds(cluster, node).slice(0, 3)).toEqual(['epoch', 'format', 'members']);
-  });
-
-  test('keeps format 2 for an older node that was heard', () => {
-    older.add('secondary-2');
-    const cluster = started(3);
-    expect(kinds(cluster)).not.toContain('format');
-    expect(cluster.masterMachine.view.quorum.alive).toBe(3);
-  });
-
-  test('is repeated in format 3 wherever its write was torn', () => {
-    logFormat = 3;
+  test('is repeated wherever its write was torn', () => {
     const survived = new Set<number>();
     for (let seed = 1; seed <= 24; seed += 1) {
-      const cluster = new SimCluster({ seed, cores, faults: { tornRate: 1 } });
+      const cluster = new SimCluster({ seed, faults: { tornRate: 1 } });
       cluster.slowStore('master', 50);
       cluster.start(...ALL);
       cluster.runUntil('the first write begins', () => cluster.masterMachine.view.outline.lastIndex > 0);
@@ -91,90 +71,95 @@ describe('bootstrap', () => {
       survived.add(kinds(cluster).length);
       cluster.start('master');
       settle(cluster);
-      expect(
-        kinds(cluster)
-          .filter((kind) => kind !== 'epoch')
-          .slice(0, 2),
-      ).toEqual(['format', 'members']);
+      const withoutEpochs = kinds(cluster).filter((kind) => kind !== 'epoch');
+      expect(withoutEpochs.slice(0, 2)).toEqual(['format', 'members']);
     }
     expect([...survived]).toEqual(expect.arrayContaining([1, 2]));
   });
 });
 
 describe('a log of format 2', () => {
-  test('is upgraded neither by an election nor by a force', () => {
-    const cluster = started(2);
-    logFormat = 3;
-    cluster.kill('master');
-    cluster.start('master');
+  test.each(SHAPES)('is migrated by its first master, with %s', (_, nodes, options) => {
+    const cluster = withOldLog(options);
+    cluster.start(...nodes);
+    expectMigrated(cluster, nodes);
+  });
+
+  test('still recognizes the id of an old entry', () => {
+    const cluster = withOldLog();
+    cluster.start(...ALL);
     settle(cluster);
-    cluster.kill('secondary-1', 'secondary-2');
+    const request = cluster.append('two', 3, 'old-2');
+    cluster.runUntil('the retry is answered', () => cluster.answerOf(request) !== null);
+    expect(cluster.answers.get(request)).toMatchObject({ outcome: 'acknowledged', seq: 2, repeated: true });
+  });
+
+  test('is migrated after the write of the opening has failed', () => {
+    const cluster = withOldLog();
+    cluster.slowStore('master', 50);
+    cluster.start(...ALL);
+    cluster.runUntil('the opening is being written', () => cluster.masterMachine.view.outline.format === 3);
+    cluster.fullDisks.add('master');
+    cluster.run(2_000);
+    expect(kinds(cluster)).not.toContain('format');
+    expectRefusal(cluster);
+    cluster.fullDisks.delete('master');
+    expectMigrated(cluster);
+  });
+
+  test('accepts nothing while only the epoch record is committed, and repeats the format record', () => {
+    const dropped = jest.spyOn(ControlWriter.prototype, 'writeFormat').mockImplementation(() => undefined);
+    const cluster = withOldLog();
+    cluster.start(...ALL);
+    cluster.runUntil('the epoch record is committed', () => cluster.masterMachine.view.commit === OLD.length);
+    expectRefusal(cluster);
+
+    for (const node of cluster.members) cluster.slowStore(node, 500);
+    dropped.mockRestore();
+    cluster.runUntil('the master has stored the format record', () => kinds(cluster).includes('format'));
+    expectRefusal(cluster);
+    expectMigrated(cluster);
+    expect(kinds(cluster).filter((kind) => kind === 'epoch')).toHaveLength(2);
+  });
+
+  test('is migrated wherever a crash has torn the opening', () => {
+    const survived = new Set<string | undefined>();
+    for (let seed = 1; seed <= 24; seed += 1) {
+      const cluster = withOldLog({ seed, faults: { tornRate: 1 } });
+      cluster.slowStore('master', 50);
+      cluster.start(...ALL);
+      cluster.runUntil('the opening is being written', () => cluster.masterMachine.view.outline.format === 3);
+      cluster.kill('master');
+      survived.add(kinds(cluster).at(-1));
+      cluster.start('master');
+      expectMigrated(cluster);
+    }
+    expect(survived).toEqual(new Set(['entry', 'epoch', 'format']));
+  });
+
+  test('is migrated by a standby that lacks the uncommitted format record of the former master', () => {
+    const cluster = withOldLog();
+    cluster.start(...ALL);
+    cluster.runUntil('the opening is being written', () => cluster.masterMachine.view.outline.format === 3);
+    cluster.cut('master');
+    cluster.runUntil('only the master has the record', () => kinds(cluster).includes('format'));
+    cluster.kill('master');
+    expect(kinds(cluster, 'secondary-1')).not.toContain('format');
+    cluster.start('standby');
+    expectMigrated(cluster, ['standby', ...cluster.members]);
+  });
+
+  test.each(['before the opening', 'during the opening'])('is migrated by a force %s', (when) => {
+    const cluster = withOldLog();
+    cluster.start('master');
+    if (when === 'during the opening') {
+      cluster.start(...cluster.members);
+      cluster.runUntil('the opening is being written', () => cluster.masterMachine.view.outline.format === 3);
+      cluster.kill(...cluster.members);
+    }
     cluster.runUntil('the force is accepted', () => cluster.force().state === 'ready');
     cluster.runUntil('it is stored', () => cluster.recordsOf('master').some(({ control }) => control?.forced));
-    expect(cluster.masterMachine.view.outline.format).toBe(2);
-  });
-
-  test('gets one record for concurrent and repeated upgrades, answered once it is committed', () => {
-    const cluster = started(2);
-    for (const node of cluster.members) cluster.slowStore(node, 500);
-    const requests = [ask(cluster), ask(cluster)];
-    cluster.run(400);
-    expect(upgrades.size).toBe(0);
-    for (const request of requests) expect(answerTo(cluster, request)).toEqual({ outcome: 'done' });
-    expect(upgrade(cluster)).toEqual({ outcome: 'done' });
-    expect(kinds(cluster).filter((kind) => kind === 'format')).toHaveLength(1);
-  });
-
-  test('is not upgraded with an older or an unheard member', () => {
-    older.add('secondary-1');
-    const cluster = started(2, ALL.slice(0, 2));
-    expect(upgrade(cluster)).toEqual({ outcome: 'not-known', nodes: cluster.members });
-    expect(cluster.masterMachine.view.outline.format).toBe(2);
-  });
-
-  test('is not upgraded without a quorum', () => {
-    const cluster = started(2);
-    cluster.kill(...cluster.members);
-    cluster.run(5_000);
-    expect(upgrade(cluster)).toMatchObject({ problem: 'no-quorum' });
-    expect(cluster.masterMachine.view.outline.format).toBe(2);
-  });
-
-  test('can be upgraded after a failed write', () => {
-    const cluster = started(2);
-    cluster.fullDisks.add('master');
-    expect(upgrade(cluster)).toMatchObject({ problem: 'storage' });
-    cluster.fullDisks.delete('master');
-    expect(upgrade(cluster)).toEqual({ outcome: 'done' });
-  });
-
-  test('answers a waiting upgrade when its master shuts down', () => {
-    const cluster = started(2);
-    const request = ask(cluster);
-    cluster.tellMaster('master', { type: 'shutdown' });
-    expect(answerTo(cluster, request)).toMatchObject({ problem: 'shutting-down' });
-  });
-});
-
-describe('a log of format 3', () => {
-  test('does not count older members as alive until they are upgraded', () => {
-    const cluster = started(3);
-    const { view } = cluster.masterMachine;
-    for (const node of cluster.members) older.add(node);
-    cluster.run(1_000);
-    expect(view.olderNodes(cluster.now)).toEqual(cluster.members);
-    expect(view.refusal(cluster.now)).toMatchObject({ problem: 'no-quorum', quorum: { alive: 1 } });
-    older.clear();
-    cluster.run(1_000);
-    expect([view.olderNodes(cluster.now), view.quorum.alive]).toEqual([[], 3]);
-  });
-
-  test('does not admit an older node by open membership', () => {
-    const cluster = started(3, ALL, { openMembership: true });
-    const { view } = cluster.masterMachine;
-    older.add('secondary-3');
-    cluster.start('secondary-3');
-    cluster.run(3_000);
-    expect([view.members, view.olderNodes(cluster.now)]).toEqual([cluster.members, ['secondary-3']]);
+    cluster.start(...cluster.members);
+    expectMigrated(cluster);
   });
 });

@@ -51,8 +51,7 @@ export class FullDisks {
     yield* this.fill();
     const victim = random.chance(0.5) ? random.pick(nodes) : null;
     const mayStayDown = voters.length >= 3 && (world.options.isPromotable === true || victim !== master.node);
-    // In format 2, a silent member blocks the log's first trim record. So a node stays down only in format 3.
-    const staysDown = mayStayDown && master.machine.view.outline.format === 3 && random.chance(0.5);
+    const staysDown = mayStayDown && random.chance(0.5);
     const down = staysDown ? victim : null;
     if (victim !== null) kill(victim);
     yield world.now + STEP_MS;

@@ -13,7 +13,7 @@
  *   of the appends that expect the same seq.
  * - order: An append gets a higher seq than every append that a majority acknowledged before it began.
  * - linearizable: A linearizable read shows every append that a majority acknowledged before it began.
- * - U1: In format 3, the entries of a bulk append are numbered as one unit.
+ * - U1: The entries of a bulk append are numbered as one unit.
  * - V2: An entry with an expected version gets the next version.
  *
  * Once a run has given up its guarantee (guarantee-ledger.ts), only S7, expectedSeq, U1 and V2 are checked.
@@ -21,11 +21,10 @@
  * at most one append per expected seq.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
-import type { LogFormat } from '#protocol/record';
 import { GuaranteeLedger } from './guarantee-ledger';
 import { Violation } from './violation';
 
-/** The fields of format 3 that a client gives an entry. */
+/** The fields that a client gives an entry, besides its id and its text. */
 export type Line = Omit<NewEntry, 'id' | 'message'>;
 
 /** One append of a client, with all of its attempts. No other operation uses the same texts. */
@@ -104,7 +103,7 @@ export class History {
   }
 
   /** Checks an entry that has appeared in some node's log against the append that it came from. */
-  recordEntry({ message, seq, part, stream, version }: Entry, format: LogFormat): void {
+  recordEntry({ message, seq, part, stream, version }: Entry): void {
     if (!this.ledger.hasNoRollback) return;
     const operation = this.operations.get(message);
     if (operation === undefined) throw new Violation('S7', `nobody has asked to append ${message.slice(0, 80)}`);
@@ -115,7 +114,7 @@ export class History {
     if (expectedSeq !== null && seq !== expectedSeq + 1 + at)
       throw new Violation('expectedSeq', `${message} has seq ${seq}, and was to follow ${expectedSeq}`);
     const [number, count] = part ?? [1, 1];
-    if (format === 3 && (number !== at + 1 || count !== texts.length))
+    if (number !== at + 1 || count !== texts.length)
       throw new Violation(
         'U1',
         `line ${at + 1} of ${texts.length} is stored at seq ${seq} as part ${number} of ${count}`,

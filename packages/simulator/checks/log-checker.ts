@@ -21,6 +21,7 @@
  *   is committed in the log that it follows, or that it has saved as committed.
  * - S8: No disk truncates for the master of another log, or mixes the records of two logs. A node shows every
  *   record that its disk holds.
+ * - F1: A leadership opens only once the format record is committed.
  * - removal: A removed node does not lead, and is no member until an operator admits it.
  * - transfer: The successor in a leadership transfer has held the master's last record.
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
@@ -35,7 +36,7 @@ import { MasterMachine } from '#master/core/master';
 import type { HardState } from '#protocol/hard-state';
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import type { LogOutline, OutlineView } from '#protocol/log/outline';
-import type { LogFormat, LogRecord } from '#protocol/record';
+import type { LogRecord } from '#protocol/record';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { SecondaryView } from '#secondary/core/view';
 import type { DiskModel } from '../model/disk';
@@ -71,7 +72,7 @@ interface TrackedDisk {
 
 interface LogEvents {
   /** Called when a disk stores a record that no disk had before. */
-  appeared(record: LogRecord, format: LogFormat): void;
+  appeared(record: LogRecord): void;
   halted(node: string): void;
   /** Called before a node changes its role, which ends the connections of its clients. */
   changing(process: SimProcess): void;
@@ -201,9 +202,8 @@ export class LogChecker implements Watcher {
     const known = this.known.get(reign)?.get(record.index);
     if (known === undefined) {
       this.learn(reign, { record, prevReign, holders: [holder] });
-      const format = outline.formatAt(record.index);
-      if (this.ledger.hasNoRollback) checkNewRecord(disk, record, format);
-      this.events.appeared(record, format);
+      if (this.ledger.hasNoRollback) checkNewRecord(disk, record, outline.formatAt(record.index));
+      this.events.appeared(record);
       return;
     }
     known.holders.push(holder);
@@ -408,10 +408,18 @@ export class LogChecker implements Watcher {
       else if (effect.do === 'trace' && effect.event === 'leader.elected') {
         this.leaderships += 1;
         if (machine.view.removed.includes(node)) throw new Violation('removal', `${node} leads, and was removed`);
+        this.checkMigrated(disk, machine);
         this.checkComplete(process, disk.durableRecords, machine.view.epoch.epoch);
       } else if (effect.do === 'trace' && effect.event === 'member.differs' && this.ledger.isGuaranteed)
         throw new Violation('S1', `${node} takes a log for another: ${JSON.stringify(effect.facts)}`);
     }
+  }
+
+  /** Checks that the format record is committed when a leadership opens (F1). */
+  private checkMigrated(disk: DiskModel, { view }: MasterMachine): void {
+    const { formatIndex } = this.trackedOf(disk).outline;
+    if (formatIndex === null || formatIndex > view.commitIndex)
+      throw new Violation('F1', `${disk.node} opens, and the format record is not committed`);
   }
 
   /**

@@ -14,8 +14,6 @@ import { Violation } from './violation';
  */
 export interface Arrival {
   readonly commit: number;
-  /** Whether the log had the `format` record that permits streams. */
-  readonly isUpgraded: boolean;
 }
 
 /**
@@ -38,8 +36,6 @@ export function checkRejection(
   switch (answer.outcome) {
     case 'wrong-expected-seq':
       return check('expectedSeq', expectedSeq !== null && expectedSeq !== answer.head);
-    case 'not-upgraded':
-      return check('F1', lines.length > 0 && !arrival.isUpgraded);
     case 'position-ahead':
       return check(
         'C1',

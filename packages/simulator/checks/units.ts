@@ -1,12 +1,12 @@
 /**
- * Checks the rules of format 3 on a node's log, for log-checker.ts. A *unit* is the entries of one atomic
+ * Checks the rules of units and streams on a node's log, for log-checker.ts. A *unit* is the entries of one atomic
  * append, and each of them carries its `part` as [number, count].
  *
  * - U1: Only the last unit of a log may be incomplete.
  * - U2: The visible head and the commit index lie between units.
  * - U3: An epoch never begins inside a unit.
  * - V1: Each stream's versions are 1, 2, 3 …
- * - F1: The fields of format 3 appear only after the format record.
+ * - F1: No entry is added to a log before its format record.
  *
  * A trim may split a unit, so a node's base counts as a boundary between units.
  */
@@ -21,10 +21,10 @@ import { Violation } from './violation';
  * requires them to be identical and to have the same predecessor.
  */
 export function checkNewRecord({ node, durableRecords, base }: DiskModel, record: LogRecord, format: LogFormat): void {
-  const { index, part, stream, version, control } = record;
+  const { index, stream, version, control } = record;
   // Indexes count from 1, so this is the preceding record.
   const before = durableRecords[index - 2];
-  if (format === 2 && (part !== undefined || stream !== undefined))
+  if (format === 2 && control === null)
     throw new Violation('F1', `${node} stores ${lineOf(record)} in a log of format 2`);
   if (control?.control === 'epoch') {
     // A forced epoch may directly follow the base, even if a trim has split a unit there.

@@ -286,12 +286,11 @@ export class Clients {
   private rejectionCheck({ operation, process }: Attempt): (answer: AppendAnswer) => void {
     const { view } = process.machine;
     const { commit, truncations } = view;
-    const isUpgraded = view.outline.formatIndex !== null;
     const floor = this.history.beginRead();
     return (answer) => {
       if (!isUnmetCondition(answer)) return;
       // A truncation may have removed the records on which the rejection was based.
-      if (view.truncations === truncations) checkRejection(operation, answer, process, { commit, isUpgraded });
+      if (view.truncations === truncations) checkRejection(operation, answer, process, { commit });
       // With QUORUM_APPEND=false, the master answers without confirming that it still leads, so the answer
       // may be stale.
       if (!this.options.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
@@ -362,7 +361,6 @@ export class Clients {
       case 'wrong-expected-seq':
       case 'wrong-expected-version':
       case 'position-ahead':
-      case 'not-upgraded':
         return answer.stored === 'unknown' ? this.history.recordUnknown() : this.history.recordRefused(operation);
       case 'id-conflict':
       case 'id-reserved':

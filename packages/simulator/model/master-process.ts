@@ -20,16 +20,7 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type {
-  AppendAnswer,
-  MasterEffect,
-  MasterEvent,
-  ReadIndex,
-  Reply,
-  Trim,
-  TrimOptions,
-  Upgrade,
-} from '#master/core/events';
+import type { AppendAnswer, MasterEffect, MasterEvent, ReadIndex, Reply, Trim, TrimOptions } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
@@ -167,12 +158,6 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const request = this.world.nextRequest();
     this.replies.set(request, onOutcome);
     this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...options }));
-  }
-
-  upgrade(onOutcome: (upgrade: Upgrade) => void): void {
-    const request = this.world.nextRequest();
-    this.replies.set(request, onOutcome);
-    this.dispatch({ type: 'upgrade', request });
   }
 
   /**

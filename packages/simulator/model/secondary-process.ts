@@ -18,7 +18,6 @@ import type { ControlSession } from './control-session';
 import type { DiskModel } from './disk';
 import { type Envelope, unpack } from './envelope';
 import { REPLIES } from './exclusive-queues';
-import { hasFormatRecord } from './older-release';
 import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
 
@@ -144,16 +143,8 @@ export class SecondaryProcess extends SimProcess {
     this.dispatch({ type: 'blocked', blocked });
   }
 
-  /** Returns the message, or null if it is malformed or an older release would not understand it. */
-  private decode(envelope: Envelope): WireMessage | null {
-    const message = unpack(envelope);
-    if (message === null || !this.isOlder) return message;
-    const isTooNew = message.type === 'prevote' || (message.type === 'entries' && hasFormatRecord(message.records));
-    return isTooNew ? null : message;
-  }
-
   receiveControl(envelope: Envelope): void {
-    const message = this.decode(envelope);
+    const message = unpack(envelope);
     const { replyTo } = envelope;
     if (message === null || this.takeRepairMessage(message, replyTo)) return;
     this.injectFaults(message, {
@@ -163,7 +154,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   private receiveDelivery(envelope: Envelope, tag: number): void {
-    const message = this.decode(envelope);
+    const message = unpack(envelope);
     if (message === null) return this.settleTag(tag);
     this.injectFaults(message, {
       hand: (fail) => this.dispatch({ type: 'delivery', message, tag, fail }),

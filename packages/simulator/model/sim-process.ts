@@ -23,7 +23,6 @@ import type { DiskModel } from './disk';
 import { type Envelope, pack } from './envelope';
 import { REPLIES } from './exclusive-queues';
 import type { Faults } from './faults';
-import { asOlderNodeSends, hasFormatRecord } from './older-release';
 
 /** The part of the world (world.ts) that a process uses. */
 export interface ProcessHost {
@@ -39,8 +38,6 @@ export interface ProcessHost {
     readonly isPromotable?: boolean;
     readonly messageBytesMax?: number | undefined;
   };
-  /** The secondaries that run an older release, which does not know log format 3. */
-  readonly olderNodes: ReadonlySet<string>;
   step<Effect extends { do: string }>(
     process: SimProcess,
     event: { type: string },
@@ -135,10 +132,6 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   /** True while the process is stopped, as by SIGSTOP. */
   get isFrozen(): boolean {
     return this.frozen;
-  }
-
-  protected get isOlder(): boolean {
-    return this.world.olderNodes.has(this.node);
   }
 
   /** The seq of the last entry that readers see. */
@@ -267,11 +260,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   protected send(to: string | 'control exchange', message: WireMessage): void {
     const { outbox, replyTo } = this;
     if (outbox === null) return;
-    this.post(
-      outbox,
-      to,
-      pack(this.isOlder ? asOlderNodeSends(message) : message, replyTo, this.world.options.asBytes),
-    );
+    this.post(outbox, to, pack(message, replyTo, this.world.options.asBytes));
   }
 
   /**
@@ -309,9 +298,6 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * message is for the machine instead.
    */
   protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
-    // An older release does not know repairs, so every fetch goes to its machine. A repair's fetch may be
-    // broadcast, and then also reaches its sender, which ignores it.
-    if (message.type === 'fetch' && this.isOlder) return message.node === this.node;
     const effects = this.repair.receive(this.world.now, message, replyTo, this.repairFacts);
     for (const effect of effects ?? []) this.performRepair(effect);
     return effects !== null;
@@ -365,8 +351,6 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const source = this.world.processes.get(owner.node);
       if (source === undefined || source.disk.base !== baseIndex) return;
       this.snapshot = source.disk.durableRecords.slice(0, baseIndex);
-      // A format record upgrades the log to format 3, which an older release cannot follow.
-      if (this.isOlder && hasFormatRecord(this.snapshot)) return;
       const outline = new LogOutline();
       for (const record of this.snapshot) outline.append(record);
       this.tell({ type: 'snapshotTaken', outline });

@@ -10,7 +10,7 @@ import { MasterMachine } from '#master/core/master';
 import type { MasterCoreSettings, MasterStart } from '#master/core/settings';
 import type { Timers } from '#protocol/election-timeout';
 import type { EntryContent } from '#protocol/entry';
-import type { LogFormat, LogRecord } from '#protocol/record';
+import type { LogRecord } from '#protocol/record';
 import { secondaryParts } from '#secondary/core/parts';
 import { SecondaryMachine } from '#secondary/core/secondary';
 import type { SecondarySettings, SecondaryStart } from '#secondary/core/settings';
@@ -61,8 +61,6 @@ interface WorldOptions {
   readonly inMemory?: boolean;
   /** The ID_RETENTION setting of the masters. By default ids never expire. */
   readonly idRetention?: number | null;
-  /** The LOG_FORMAT setting of the masters. The default is 2. */
-  readonly logFormat?: LogFormat;
   /** The broker's message size limit, which makes the nodes split batches. By default there is none. */
   readonly messageBytesMax?: number | undefined;
   readonly inFlightBytesMax: number;
@@ -96,8 +94,6 @@ export class World {
   readonly trace = new RunTrace();
   readonly disks = new Map<string, DiskModel>();
   readonly processes = new Map<string, SimProcess>();
-  /** The secondaries that run an older release, which does not know log format 3 (older-release.ts). */
-  readonly olderNodes = new Set<string>();
   /** The outcomes of membership changes, by request number. */
   readonly memberChanges = new Map<number, string>();
   /** The outcomes of forces, by request number. */
@@ -414,7 +410,7 @@ export class World {
 
   private masterSettings(node: string, store: string): MasterCoreSettings {
     const { secondaries, openMembership, quorumAppend, inFlightBytesMax, isPromotable = false } = this.options;
-    const { idRetention = null, logFormat = 2 } = this.options;
+    const { idRetention = null } = this.options;
     const timers = this.timersOf(node);
     return {
       node,
@@ -428,7 +424,6 @@ export class World {
       inMemory: this.options.inMemory ?? false,
       quorumAppend,
       idRetention,
-      logFormat,
       ...timers,
       suspectAfterMs: 3 * timers.heartbeatIntervalMs,
       unhealthyAfterMs: 6 * timers.heartbeatIntervalMs,

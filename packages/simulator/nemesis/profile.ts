@@ -9,7 +9,6 @@
  * draws from a generator of its own (`random.split`), which leaves the other draws as they are.
  */
 import type { Timers } from '#protocol/election-timeout';
-import type { LogFormat } from '#protocol/record';
 import { messageBytesOf } from '#protocol/wire/batch-size';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { CALM, type Faults } from '../model/faults';
@@ -126,11 +125,10 @@ export interface Profile {
   readonly openMembership: boolean;
   /** Stores are in memory: a kill loses them. */
   readonly inMemory: boolean;
-  /** Clients also use streams and a consumer, and an operator upgrades the log. */
+  /** Clients also use streams and a consumer. */
   readonly hasStreams: boolean;
-  readonly logFormat: LogFormat;
-  /** The secondaries that begin the run on a release without format 3. */
-  readonly olderNodes: readonly string[];
+  /** The run begins with a log of format 2 on the disks, and not with a bootstrap. */
+  readonly hasOldLog: boolean;
   /** The broker's message size limit. Without a value there is no limit. */
   readonly messageBytesMax?: number | undefined;
   /** The settings of a wild run, or null if the run is tame. */
@@ -146,6 +144,7 @@ export interface ProfileWish {
   readonly promotable?: boolean;
   readonly wild?: boolean;
   readonly streams?: boolean;
+  readonly oldLog?: boolean;
   /** Whether the run ends on slow disks and links. True also raises the limits, so that large appends fit. */
   readonly slow?: boolean;
   /**
@@ -167,10 +166,14 @@ const HOSTS_SHARE = 0.6;
 /** The share of the runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
+/** The share of the runs with disks that begin with a log of format 2. */
+const OLD_LOG_SHARE = 0.15;
 const DEFAULT_LIMITS = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
-  const profile = withTimers(drawCluster(random, wish), wish, random);
+  const cluster = withTimers(drawCluster(random, wish), wish, random);
+  const hasOldLog = !cluster.inMemory && (wish.oldLog ?? random.split('old log').chance(OLD_LOG_SHARE));
+  const profile = { ...cluster, hasOldLog };
   const streams = random.split('streams');
   // The chance is drawn even if the wish decides, so that the wish does not shift the draws in `withStreams`.
   const hasStreams = streams.chance(STREAMS_SHARE);
@@ -198,14 +201,9 @@ function withTimers(profile: Profile, { timers }: ProfileWish, random: SeededRan
 }
 
 function withStreams(profile: Profile, random: SeededRandom): Profile {
-  // Older masters are not modelled, so older nodes need fixed roles. An upgrade restarts a node, which must
-  // keep its own store. That excludes in-memory and wild runs.
-  const mixesReleases = random.chance(0.4) && !profile.isPromotable && !profile.inMemory && profile.wild === null;
   return {
     ...profile,
     hasStreams: true,
-    logFormat: random.chance(0.25) ? 2 : 3,
-    olderNodes: mixesReleases ? profile.secondaries.filter(() => random.chance(0.5)) : [],
     // With this limit, the longest record fits into one broker message, but most atomic appends must be
     // split.
     messageBytesMax: random.chance(0.7) ? messageBytesOf(random.between(1_200, 2_500)) : undefined,
@@ -370,8 +368,7 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
     thinkMs: random.pick([30, 100, 300]),
     inMemory,
     hasStreams: false,
-    logFormat: 2,
-    olderNodes: [],
+    hasOldLog: false,
     wild: null,
   };
 }
@@ -451,10 +448,6 @@ function drawFaults(random: SeededRandom, severity: number, inMemory: boolean): 
   };
 }
 
-function describeStreams({ logFormat, olderNodes, messageBytesMax }: Profile): string {
-  return `streams: LOG_FORMAT=${logFormat}; older nodes: ${olderNodes.join(', ') || 'none'}; message limit: ${messageBytesMax ?? 'none'}`;
-}
-
 function describeWild({ actions, isBeyond, late, guests }: Wild): string {
   const starts = [...late].map(
     ([node, ms]) => `${node} ${ms === Number.POSITIVE_INFINITY ? 'in the end' : `at ${ms}`}`,
@@ -483,7 +476,8 @@ export function describeProfile(profile: Profile): string {
     `${name}, ${schedule}: ${nodes}${inMemory ? ' in memory' : ''}, ${clients} clients`,
     `trouble for ${troubleMs} ms, every ${calmMs} ms one of: ${actions.join(', ')}`,
     rates.join(' '),
-    ...(profile.hasStreams ? [describeStreams(profile)] : []),
+    ...(profile.hasOldLog ? ['begins with a log of format 2'] : []),
+    ...(profile.hasStreams ? [`streams; message limit: ${profile.messageBytesMax ?? 'none'}`] : []),
     ...(profile.wild === null ? [] : [describeWild(profile.wild)]),
   ].join('\n  ');
 }

@@ -66,9 +66,8 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
   const epoch = reignRunAt(reader.outline, seq)?.epoch;
   const versions = outcome.versions && Object.fromEntries(outcome.versions);
   const { ts, token }: Stamp = form.isStamped ? await stampOf(seq, reader) : {};
-  // This request set no writer if it repeats an earlier append, or if the log (format 2) stores no headers.
-  const reportsWriter = form.isStamped && !outcome.repeated && reader.outline.format !== 2;
-  const writer = reportsWriter ? form.writer : undefined;
+  // This request set no writer if it repeats an earlier append.
+  const writer = form.isStamped && !outcome.repeated ? form.writer : undefined;
   const range = { first, last: seq, count, versions, w, acks, ts, token, writer, epoch: isLine ? epoch : undefined };
   const headers = ['Location', `/messages?from=${first}&limit=${count}`, 'Rlog-Position', `${seq}:${epoch}`];
   return { status, headers: headers.concat(JSON_TYPE), text: Buffer.from(textOf(range)) };

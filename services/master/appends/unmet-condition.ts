@@ -14,11 +14,6 @@ const DECIDE_AGAIN = 'read the new entries, and decide again whether to append';
 
 function describe(unmet: UnmetCondition, lines: readonly number[]): Problem {
   switch (unmet.outcome) {
-    case 'not-upgraded': {
-      const detail =
-        'stream, type and headers need log format 3, and this log has format 2; upgrade every node, then run rlog upgrade';
-      return { kind: PROBLEM_KINDS.notUpgraded, detail };
-    }
     case 'wrong-expected-seq': {
       const { head } = unmet;
       const detail = `the head is ${head}, not the expectedSeq; ${DECIDE_AGAIN}`;

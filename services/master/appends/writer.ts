@@ -6,13 +6,12 @@
 
 import { notGranted } from '#http/grants/permit';
 import { invalidRequest, type Problem } from '#http/problem';
-import type { LogReader } from '#http/reading/log-reader';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { SLICE_ENTRIES_MAX } from '#master/core/admission/slices';
 import type { UnitRun } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import { covers, type Grant } from '#process/grants/grant';
-import { isPlainContent, type NewEntry, newEntryOf } from '#protocol/entry';
+import { type NewEntry, newEntryOf } from '#protocol/entry';
 import { headersFault } from '#protocol/stream';
 import { WRITER_HEADER, withoutWriter } from '#protocol/writer';
 
@@ -28,7 +27,6 @@ export class Writer {
 
   constructor(
     readonly grant: Grant,
-    private readonly reader: Pick<LogReader, 'outline'>,
     /**
      * Called for each missing right. A single line can be denied while its request succeeds, so the request's
      * status would not reveal the denial.
@@ -46,9 +44,6 @@ export class Writer {
       const target = stream === undefined ? 'without a stream' : `to the stream "${stream}"`;
       return refusalOf(this.denied(`append ${target}`), entry);
     }
-    // A log of format 2 cannot store headers. So an entry that is *plain*, which means that it fits that
-    // format, gets no writer there.
-    if (isPlainContent(entry) && this.reader.outline.format === 2) return entry;
     const headers = this.withWriter(entry.headers);
     // The writer counts against the limits on headers, because the secondaries check those limits on the
     // stored entry.

@@ -100,13 +100,8 @@ export type Refusal =
 /** The reason why the wait for an appended entry ended before its write concern was met. */
 export type Unresolved = 'write-concern-timeout' | 'shutting-down' | 'deposed' | 'trimmed';
 
-/**
- * The outcome of an append whose condition failed (admission/conditions.ts). Nothing was appended.
- * `not-upgraded` means that the append uses a feature such as streams, which needs log format 3, while the
- * log still has format 2.
- */
+/** The outcome of an append whose condition failed (admission/conditions.ts). Nothing was appended. */
 export type UnmetCondition = (
-  | { readonly outcome: 'not-upgraded' }
   | {
       readonly outcome: 'wrong-expected-seq';
       /** The seq of the log's last entry, which readers may not see yet, or 0 if there is none. */
@@ -132,7 +127,6 @@ export type UnmetCondition = (
 };
 
 const UNMET_CONDITIONS: Readonly<Record<UnmetCondition['outcome'], true>> = {
-  'not-upgraded': true,
   'wrong-expected-seq': true,
   'wrong-expected-version': true,
   'position-ahead': true,

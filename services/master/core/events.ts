@@ -108,12 +108,6 @@ export interface TrimLog extends TrimOptions {
   readonly published?: number | undefined;
 }
 
-/** An operator upgrades the log to format 3. */
-export interface UpgradeLog {
-  readonly type: 'upgrade';
-  readonly request: number;
-}
-
 /** The client's timeout has passed, or the client has disconnected. */
 export interface GiveUp {
   readonly type: 'giveUp';
@@ -208,7 +202,6 @@ export type MasterEvent =
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember
   | TrimLog
-  | UpgradeLog
   /**
    * An operator forces a configuration on the best reachable log (`best`), or forces a new log where there is
    * none (`new`). `at` is the time of the request, in ISO 8601.
@@ -286,18 +279,7 @@ export type Trim =
   | { readonly outcome: 'not-published'; readonly published: number }
   /** QUORUM_APPEND=false forbids trims, because two masters may lead and committed entries may be lost. */
   | { readonly outcome: 'without-quorum' }
-  /**
-   * These nodes may be unable to follow a trim: they have an in-memory store, run an older release, or were
-   * not heard yet.
-   */
-  | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
-  | Refused;
-
-/** The result of a request to upgrade the log. */
-export type Upgrade =
-  /** The format record is committed. */
-  | { readonly outcome: 'done' }
-  /** These members run an older release, or were not heard yet. */
+  /** These nodes may be unable to follow a trim: they have an in-memory store, or were not heard yet. */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
   | Refused;
 
@@ -316,7 +298,6 @@ export interface Replies {
   /** If the plan is `ready`, the force takes effect in the same step. */
   readonly force: ForcePlan;
   readonly trim: Trim;
-  readonly upgrade: Upgrade;
   readonly transfer: Transfer;
 }
 

@@ -107,7 +107,6 @@ export class MasterMachine {
       case 'remove':
       case 'admit':
       case 'trim':
-      case 'upgrade':
       case 'transfer':
         return this.request(event, step);
       case 'force':
@@ -189,10 +188,7 @@ export class MasterMachine {
   private request(event: LeaderRequest, step: Step): void {
     const { raft, view } = this;
     const { type, request } = event;
-    // An upgrade carries the refusal that an append would get now. Even an uncommitted format record rules
-    // out a downgrade, so the leader does not write that record while, for example, it lacks a quorum.
-    if (raft.leader?.accepts(type))
-      return raft.step(type === 'upgrade' ? { ...event, refusal: view.refusal(step.now) } : event, step);
+    if (raft.leader?.accepts(type)) return raft.step(event, step);
     const reply = view.refusal(step.now) ?? refused('recovering', 'Not ready yet.', view.situation(step.now));
     step.out.push({ do: 'reply', to: type === 'admit' || type === 'remove' ? 'memberChange' : type, request, reply });
   }

@@ -112,7 +112,7 @@ export class Raft implements RaftNode {
   }
 
   becomeLeader(epochId: Sender, step: Step): void {
-    this.phase = new Leader(this, epochId, step.now);
+    this.phase = new Leader(this, epochId);
     this.state.isNominated = false;
     this.state.counters.electionsWon += 1;
     this.phase.start(step);

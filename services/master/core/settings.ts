@@ -2,7 +2,7 @@
 import type { Timers } from '#protocol/election-timeout';
 import type { HardState } from '#protocol/hard-state';
 import type { LogOutline } from '#protocol/log/outline';
-import type { LogFormat, LogRecord, Voter } from '#protocol/record';
+import type { LogRecord, Voter } from '#protocol/record';
 import type { HeadOf } from './admission/conditions';
 import type { HadText, SeqOfId } from './admission/idempotency';
 import type { BootstrapMode } from './election/bootstrap';
@@ -15,11 +15,6 @@ export interface MasterCoreSettings extends Timers, Voter {
   readonly openMembership: boolean;
   /** The conditions under which this master bootstraps a log if there is none. */
   readonly bootstrap: BootstrapMode;
-  /**
-   * The format of a log that this master bootstraps. The default is 2, which is also used if a node of an
-   * older release was heard.
-   */
-  readonly logFormat?: LogFormat;
   /** The id of the only log that this node may follow. With null, a blank node may follow any log. */
   readonly logId: string | null;
   /** The store is in memory, and is lost when the process exits. */

@@ -16,7 +16,6 @@ import { ElectionView } from './election-view';
 import type { Leadership } from './leadership/leadership';
 import type { MemberState } from './members/member-table';
 import type { WhatIf } from './members/what-if';
-import { olderNodesOf } from './phases/log-format';
 import type { Quorum } from './quorum';
 import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
@@ -61,11 +60,6 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    */
   get young(): readonly string[] {
     return this.outline.newestConfiguration().members === null ? [] : this.state.membership.young;
-  }
-
-  /** Returns the members, and other recently heard nodes, that cannot follow a log of format 3. */
-  olderNodes(now: number): readonly string[] {
-    return olderNodesOf(this.state, now);
   }
 
   get counters(): Readonly<Counters> {

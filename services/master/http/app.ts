@@ -32,7 +32,6 @@ import { addLeaseRoutes, isConsumerActive } from './lease-routes';
 import { addMemberRoutes } from './member-routes';
 import { addReplicationRoute } from './replication-route';
 import { addTrimRoute } from './trim-route';
-import { addUpgradeRoute } from './upgrade-route';
 import { addWhatIfRoute } from './what-if-route';
 
 interface MasterAppOptions {
@@ -91,7 +90,6 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addWhatIfRoute(router, master);
   addLeaseRoutes(router, master, { bytesMax: bodyBytesMax, stalledMs });
   addTrimRoute(router, { master, waits, bounds: { bytesMax: bodyBytesMax, stalledMs } });
-  addUpgradeRoute(router, { master, waits, bounds: { bytesMax: bodyBytesMax, stalledMs } });
   addMemberRoutes(router, { master, logName, waits, bounds: { bytesMax: bodyBytesMax, stalledMs } });
   const operations = () => operationsOf(logName);
   addConsoleRoutes(router, { self: master.node, report: () => master.report(), stopping, ...settings });

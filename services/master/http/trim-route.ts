@@ -9,7 +9,6 @@ import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
 import type { Trim } from '../core/events';
 import type { MasterPort } from '../ports';
-import { describeUnableMembers } from './unable-members';
 
 /** The body of `POST /log/trim`. */
 export const TRIM = z.strictObject(
@@ -69,9 +68,19 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
     return { kind: PROBLEM_KINDS.notTrimmable, detail };
   }
   const { nodes } = trim;
-  const detail = describeUnableMembers(nodes, master, {
-    feature: 'trimming',
-    requirement: 'Each node must run this release with a disk store',
-  });
-  return { kind: PROBLEM_KINDS.notTrimmable, detail, members: { nodes } };
+  return { kind: PROBLEM_KINDS.notTrimmable, detail: describeUnable(nodes, master), members: { nodes } };
+}
+
+/** A member that is down gets different advice, because it may only have had no chance to say what it supports. */
+function describeUnable(nodes: readonly string[], master: MasterPort): string {
+  const members = master.members();
+  const down = nodes.filter((node) => members.some(({ id, status }) => id === node && status !== 'Healthy'));
+  const up = nodes.filter((node) => !down.includes(node));
+  const sentences = down.map(
+    (node) =>
+      `${node} is down, and has not told this master that it supports trimming: start it, or remove it (rlog members remove ${node})`,
+  );
+  if (up.length > 0)
+    sentences.push(`${up.join(', ')}: not known to support trimming. Each node must have a disk store`);
+  return sentences.join('. ');
 }

@@ -1,10 +1,10 @@
 /**
- * Passes an operator's requests to the core: changes of membership, forces, trims, upgrades and leadership
- * transfers. Each method dispatches an event, and resolves with the core's reply.
+ * Passes an operator's requests to the core: changes of membership, forces, trims and leadership transfers.
+ * Each method dispatches an event, and resolves with the core's reply.
  */
 
 import type { ForcePlan } from '../core/election/force';
-import type { ChangeMember, MemberChange, Transfer, Trim, TrimOptions, Upgrade } from '../core/events';
+import type { ChangeMember, MemberChange, Transfer, Trim, TrimOptions } from '../core/events';
 import type { PendingRequests } from './pending-requests';
 
 /**
@@ -56,11 +56,6 @@ export class OperatorRequests {
    */
   trim(before: number, published?: number, options: TrimOptions = {}): Promise<Trim> {
     return this.pending.ask<'trim'>((request) => ({ type: 'trim', request, before, published, ...options }));
-  }
-
-  /** Resolves when the format record is committed, or with the reason why it is not. */
-  upgrade(): Promise<Upgrade> {
-    return this.pending.ask<'upgrade'>((request) => ({ type: 'upgrade', request }));
   }
 
   /** Resolves when the successor holds the whole log, or with the reason why the transfer failed. */

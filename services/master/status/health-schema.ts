@@ -122,10 +122,6 @@ export const MASTER_HEALTH = z
       .readonly()
       .exactOptional()
       .describe('Running secondaries that are no members and were not removed. They get no entries.'),
-    outdated: z
-      .array(z.string())
-      .exactOptional()
-      .describe('Nodes whose release is too old to follow this log. They do not count as alive.'),
     reason: z.string().exactOptional().describe('While read-only: why, and what would end it.'),
     waitingFor: z.string().exactOptional().describe('While recovering: the condition that the master waits for.'),
     holder: z.string().nullable().exactOptional().describe('While standby: the current master; null: none was heard.'),

@@ -23,9 +23,6 @@ const WITHOUT_QUORUM =
 const STANDBY_NEVER_LEADS =
   'any node of this log may lead, so this standby never does: set PROMOTABLE=true here, and not STANDBY';
 
-const OUTDATED =
-  'outdated, and unable to follow a log of format 3. Install this release there (older releases can join only a log that was bootstrapped with LOG_FORMAT=2)';
-
 /** `rlog doctor` searches the warnings for this text. */
 const UNLISTED = 'Unlisted nodes get no entries';
 const UNLISTED_REMEDY = 'Add each with "rlog members add" or to SECONDARIES of the master, or stop it';
@@ -34,8 +31,6 @@ interface HealthParts {
   readonly view: MasterView;
   readonly settings: MasterSettings;
   readonly members: readonly MemberHealth[];
-  /** The nodes whose release is too old to know log ids (outdated-nodes.ts). */
-  readonly outdated: readonly string[];
   /** The disk's shortage of free space, or null while it has enough. */
   readonly shortage: Shortage | null;
   /** Messages about data that corruption has destroyed, and that no repair has restored yet. */
@@ -71,17 +66,13 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const foreign = view.foreign(now);
   // `unpurged` lists the members that have not confirmed the last purge.
   const { fullNodes: full, unpurged } = view;
-  const { format } = view.outline;
-  const tooOldForFormat = format === 3 ? view.olderNodes(now) : [];
-  const outdated = [...new Set([...parts.outdated, ...tooOldForFormat])];
   const warnings = [...warningsOf(view, settings), ...hindrances];
-  if (tooOldForFormat.length > 0) warnings.push(`${tooOldForFormat.map(nodeLabel).join(', ')}: ${OUTDATED}`);
   const unlisted = view.unlisted(now);
   if (unlisted.length > 0) warnings.push(`${UNLISTED}: ${unlisted.join(', ')}. ${UNLISTED_REMEDY}`);
   const isHealthy =
     members.every((member) => member.status === 'Healthy') &&
     view.isConfigurationComplete &&
-    foreign.length + outdated.length + full.length + losses.length === 0 &&
+    foreign.length + full.length + losses.length === 0 &&
     warnings.length === 0;
   const status = statusOf(phase, readOnly, isHealthy);
   const { votersUp, committedVoters: voters } = view;
@@ -92,7 +83,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     status,
     log: identity === null ? null : logIdOf(identity),
     ...(identity?.includes('/') === true ? { branch: identity } : {}),
-    format,
+    format: view.outline.format,
     epoch: view.epoch.epoch,
     first,
     ...(idsFrom > 1 ? { idsFrom } : {}),
@@ -113,7 +104,6 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     ...(unpurged.length > 0 ? { unpurged } : {}),
     ...(unsurvivable === null ? {} : { unsurvivable }),
     ...(unlisted.length > 0 ? { unlisted } : {}),
-    ...(outdated.length > 0 ? { outdated } : {}),
     ...(status === 'recovering' ? { waitingFor: view.waitingFor(now) } : {}),
     ...(status === 'standby' ? { holder: holder?.node ?? null, holderUrl: holder?.httpUrl ?? null } : {}),
     ...(forcedEpoch === null ? {} : { forcedEpoch }),

@@ -136,7 +136,6 @@ export const APPEND_OPERATION = {
     PROBLEM_KINDS.wrongExpectedSeq,
     PROBLEM_KINDS.wrongExpectedVersion,
     PROBLEM_KINDS.positionAhead,
-    PROBLEM_KINDS.notUpgraded,
     PROBLEM_KINDS.writeConcernTimeout,
     PROBLEM_KINDS.lost,
     PROBLEM_KINDS.trimmed,

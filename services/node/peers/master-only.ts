@@ -6,7 +6,7 @@ import { booleanParameter, queryIn } from '#http/query';
 /** The master's routes, by method. */
 export const MASTER_ROUTES = {
   get: ['/members', '/members/:id', '/messages/:seq/replication', '/messages/:seq/history'],
-  post: ['/messages', '/members', '/members/force', '/members/transfer', '/log/trim', '/log/upgrade'],
+  post: ['/messages', '/members', '/members/force', '/members/transfer', '/log/trim'],
   put: ['/leases/:name'],
   delete: ['/members/:id', '/leases/:name'],
 } as const;

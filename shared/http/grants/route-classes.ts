@@ -47,7 +47,6 @@ const CLASSES: Readonly<Record<string, RouteClass>> = {
 
   'PUT /faults': 'operator',
   'POST /log/trim': 'operator',
-  'POST /log/upgrade': 'operator',
   'POST /members': 'operator',
   'POST /members/force': 'operator',
   'POST /members/transfer': 'operator',

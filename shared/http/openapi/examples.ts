@@ -65,11 +65,10 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     name: 'Maintenance',
-    description: 'Backups, trims and format upgrades.',
+    description: 'Backups and trims.',
     examples: {
       'GET /backup': {},
       'POST /log/trim': { json: { before: 1 } },
-      'POST /log/upgrade': { json: { format: 3 } },
     },
   },
   {

@@ -45,7 +45,6 @@ const EXTRA_FIELDS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawSha
     lastInput: WHOLE.optional().describe('Only positions and fences were trimmed above this seq. Absent: `first` - 1.'),
     firstVersion: WHOLE.optional().describe('Of a stream read: the first retained version.'),
   },
-  notUpgradable: { nodes: z.array(z.string()) },
   notPurged: { first: WHOLE, nodes: z.array(z.string()) },
   notTrimmable: { commit: WHOLE.optional(), nodes: z.array(z.string()).optional() },
   idConflict: {

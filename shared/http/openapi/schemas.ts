@@ -58,4 +58,6 @@ export const READ_HEADERS = {
 export const LOG_FORMAT = z
   .literal([2, 3])
   .nullable()
-  .describe("Format of this node's log; streams need 3. Null: no log yet.");
+  .describe(
+    "Format of this node's log. A master moves a log of format 2 to 3 before it accepts appends. Null: no log yet.",
+  );

@@ -1,14 +1,6 @@
 /** Finds settings that do not prevent startup, but probably do not mean what the operator intended. */
 import type { Environment, SettingFault } from '../settings';
 
-/**
- * Returns whether a value of LOG_FORMAT is meant for a logging library. Such libraries read the same
- * variable, with values such as `json`, whereas the formats of the replicated log are numbers.
- */
-export function isLoggerFormat(text: string): boolean {
-  return !/^[0-9]+$/.test(text.trim());
-}
-
 /** Returns a warning for each of `variables` that is set to a suspicious value. */
 export function settingWarnings(environment: Environment, variables: readonly string[]): readonly SettingFault[] {
   return variables.flatMap((variable) => {
@@ -20,8 +12,6 @@ export function settingWarnings(environment: Environment, variables: readonly st
 
 function warningOf(variable: string, text: string): string | null {
   const count = Number.parseInt(text, 10);
-  if (variable === 'LOG_FORMAT' && isLoggerFormat(text))
-    return 'is ignored: it selects the format of the replicated log (2 or 3), not of logging';
   if (variable.endsWith('_AGE') && /^[0-9]+ ?m$/.test(text))
     return `is ${count} minutes: write ${count}M for months, or ${count}min to confirm`;
   const plausibleBytesMin = variable === 'RETENTION_BYTES' ? 2 ** 20 : 1000;

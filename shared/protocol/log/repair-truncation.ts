@@ -56,7 +56,6 @@ function truncationOf(node: string, outline: OutlineView, keptIndex: number): Re
   ];
   if (first > outline.firstSeqAt(keptIndex)) undone.push(`the trim before entry ${first}`);
   if (purge > outline.purgeAt(keptIndex)) undone.push(`the purge before entry ${purge}`);
-  if (outline.format !== outline.formatAt(keptIndex)) undone.push(`the upgrade to format ${outline.format}`);
   return { canRun: true, undone };
 }
 

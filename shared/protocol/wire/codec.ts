@@ -25,16 +25,7 @@ import { type EntriesMessage, type WireMessage, wireSchemas } from './messages';
 
 /** A wire message that this version cannot accept. */
 export class WireError extends Error {
-  /**
-   * The message does not name its sender's log: the sender runs release 0.1.0 and must be upgraded.
-   */
-  readonly isOutdated: boolean;
-
-  constructor(what: string, options: ErrorOptions & { readonly isOutdated?: boolean } = {}) {
-    super(what, options);
-    this.name = 'WireError';
-    this.isOutdated = options.isOutdated === true;
-  }
+  override readonly name = 'WireError';
 }
 
 /**
@@ -87,17 +78,12 @@ export function decodeWire(type: unknown, body: Uint8Array): WireMessage {
   if (schema === null) throw new WireError(`unknown type ${JSON.stringify(type)?.slice(0, 80)}`);
   const value = parseJson(body);
   const parsed = schema.safeParse(value);
-  if (!parsed.success) throw faultOf(value, parsed.error);
+  if (!parsed.success) throw faultOf(parsed.error);
   return { type, ...parsed.data } as WireMessage;
 }
 
-/**
- * Turns a schema error into a `WireError`. A message that has an epoch but no log comes from release 0.1.0.
- */
-function faultOf(value: unknown, error: z.ZodError): WireError {
-  const isObject = typeof value === 'object' && value !== null;
-  const isOutdated = isObject && 'epoch' in value && !('log' in value);
-  return new WireError(z.prettifyError(error).slice(0, FAULT_LENGTH_MAX).replaceAll('\n', ' '), { isOutdated });
+function faultOf(error: z.ZodError): WireError {
+  return new WireError(z.prettifyError(error).slice(0, FAULT_LENGTH_MAX).replaceAll('\n', ' '));
 }
 
 function encodeEntries({ type: _, records, ...fields }: EntriesMessage): Uint8Array {
@@ -116,7 +102,7 @@ function decodeEntries(body: Uint8Array): EntriesMessage {
   if (headerEnd < 0) throw new WireError('entries without a line for each record');
   const value = parseJson(concatenate([body.subarray(0, headerEnd), CLOSE_EMPTY]));
   const parsed = entriesHeader.safeParse(value);
-  if (!parsed.success) throw faultOf(value, parsed.error);
+  if (!parsed.success) throw faultOf(parsed.error);
   const header = parsed.data;
   const { prevIndex, prevEpoch } = header;
   const records = decodeLines(body, headerEnd + 1, prevIndex);

@@ -31,10 +31,7 @@ export interface EpochId {
 
 /** The fields of every message: the epoch that it is sent in, and the log of that epoch. */
 export interface Sender extends EpochId {
-  /**
-   * The identity of the sender's log, or null if the sender is blank. A message without the field comes from
-   * an older release, and is dropped.
-   */
+  /** The identity of the sender's log, or null if the sender is blank. */
   readonly log: Identity | null;
 }
 
@@ -56,12 +53,9 @@ const storeKind = z.enum(['disk', 'memory']);
 
 /** Present if the sender could become the master: it is PROMOTABLE, and its disk has space for entries. */
 const canLead = z.literal(true).optional();
-/**
- * Present if the sender can follow a trimmed log: it understands trim records, and its store can install a
- * snapshot. Releases up to 0.2 omit the field.
- */
+/** Present if the sender can follow a trimmed log, which takes a store that can install a snapshot. */
 const knowsTrims = z.literal(true).optional();
-/** Present if the sender can follow a log of format 3. Older releases omit the field. */
+/** Always sent, and read only by a master of 0.9.0, which takes a member without it out of the quorum. */
 const knowsStreams = z.literal(true).optional();
 /** The seq of the first entry that the sender retains. It is absent if that is 1, and in older releases. */
 const first = uint.optional();
@@ -293,7 +287,6 @@ export const wireSchemas = {
     first,
     lastInput,
     canLead,
-    /** A master may bootstrap a log when it has heard only votes, so votes carry this field too. */
     knowsStreams,
   }),
   /**
@@ -355,12 +348,6 @@ export type MemberMessage = MessageOf<'ack' | 'heartbeat' | 'join' | 'leave' | '
 /** Whether both name the same epoch: the number and the reign. */
 export function isSameEpoch(a: EpochId, b: EpochId): boolean {
   return a.epoch === b.epoch && a.reign === b.reign;
-}
-
-/** Whether the sender can follow a log of format 3. Returns null if this kind of message does not say. */
-export function senderKnowsStreams(message: WireMessage): boolean | null {
-  const isSaid = message.type === 'heartbeat' || message.type === 'join' || message.type === 'vote';
-  return isSaid ? message.knowsStreams === true : null;
 }
 
 /**

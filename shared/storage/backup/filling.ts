@@ -60,11 +60,6 @@ export class Filling implements RecordSink {
   private isTrimDue = false;
   private lastRecord: LogRecord | undefined;
   private writing: Promise<void> = Promise.resolve();
-  /**
-   * The former log has reached format 3. Only an erasure uses this flag and keeps it up to date. An erasure
-   * does not copy the former log's `format` record, because `bootstrap` has already upgraded the new log.
-   */
-  private isUpgraded: boolean;
 
   constructor(
     private readonly store: LogStore,
@@ -73,7 +68,6 @@ export class Filling implements RecordSink {
     private configuration: MembersControl | null,
   ) {
     const { opened } = store;
-    this.isUpgraded = opened.formatIndex !== null;
     this.self = { node: options.node, store: store.storeId };
     for (const { control } of opened.factsUpTo(opened.lastIndex).controls) {
       if (control.control !== undefined) this.noteVote(control);
@@ -107,9 +101,9 @@ export class Filling implements RecordSink {
       await this.append([
         controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
       ]);
-    // An erased entry is marked with a header, which needs format 3. The new log is upgraded at its start,
-    // because entries from before the former log's upgrade may be erased too.
-    if (this.options.erasure !== undefined && !this.isUpgraded)
+    // An erased entry is marked with a header, which needs format 3. The new log gets the format record at
+    // its start, because entries from before the former log's format record may be erased too.
+    if (this.options.erasure !== undefined && this.store.opened.formatIndex === null)
       await this.appendControls([{ control: 'format', format: 3 }]);
   }
 
@@ -144,8 +138,6 @@ export class Filling implements RecordSink {
    */
   async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
-    if (this.options.erasure !== undefined && !this.isUpgraded)
-      throw new RestoreRefused('a log of format 2 cannot mark erased entries: restore a state from after rlog upgrade');
     const { self } = this;
     // A configuration has `nodes` if the nodes are promotable. The list must name this node, so that
     // whichever node leads first replicates to it.
@@ -189,8 +181,9 @@ export class Filling implements RecordSink {
       this.records.push(controlRecord(position, { control: 'epoch', reign, ...this.self, ...earlierRestore }));
     } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
-    else if (control?.control === 'format' && this.options.erasure !== undefined) this.isUpgraded = true;
-    else if (control !== null) this.records.push(controlRecord(position, control));
+    // For an erasure, `bootstrap` has already written the format record.
+    else if (control !== null && this.options.erasure === undefined)
+      this.records.push(controlRecord(position, control));
   }
 
   /** Returns the position of the next record in a new log. `epoch` is its epoch in the former log. */

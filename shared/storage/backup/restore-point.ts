@@ -9,7 +9,7 @@
  * record is *undated*, and the restore leaves it out. That is the safe choice, because a trim can be repeated
  * but not undone.
  */
-import { type Control, decodeRecord, entryOf, type LogRecord } from '#protocol/record';
+import { decodeRecord, entryOf, type LogRecord } from '#protocol/record';
 import { type Frame, FrameKind } from '../disk/format/frame';
 import type { BackupFile } from './file';
 
@@ -83,12 +83,12 @@ export class RestorePoint {
   }
 
   /**
-   * The kinds of the undated control records, for the operator's warning. Epoch records do not count, because
-   * they change no state.
+   * The kinds of the undated control records, for the operator's warning. An epoch record changes no state,
+   * and the first master repeats a format record, so these do not count.
    */
-  get undated(): readonly Control['control'][] {
+  get undated(): readonly ('trim' | 'members')[] {
     const kinds = this.held.flatMap(({ control }) => control?.control ?? []);
-    return [...new Set(kinds)].filter((kind) => kind !== 'epoch');
+    return [...new Set(kinds)].filter((kind) => kind === 'trim' || kind === 'members');
   }
 
   /** Passes the record to `sink` if it precedes the point, after any control records that were held back. */

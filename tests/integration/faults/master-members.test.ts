@@ -188,30 +188,20 @@ it(
 );
 
 it(
-  'a member that the master has never heard blocks an upgrade or a trim, until it is started or removed',
-  onCluster({ env: { LOG_FORMAT: '2' } }, async (cluster) => {
+  'a member that the master has never heard blocks a trim, until it is removed',
+  onCluster({}, async (cluster) => {
     await (await cluster.start()).post({ message: 'old', w: 'all' });
-    async function adviceAfterRestart(command: string): Promise<string> {
-      for (const id of ['secondary-2', 'master']) await cluster.node(id).stop();
-      await cluster.ready(await cluster.startMaster(), ['secondary-1']);
-      // The vote of secondary-1 makes it Healthy, but only its next heartbeat says that it can follow a trim.
-      return eventually('only secondary-2 blocks the command', async () => {
-        const { code, complaints } = await rlog(cluster.master, command);
-        expect([code, complaints]).toEqual([
-          1,
-          expect.stringMatching(/secondary-2 is down, .*: start it, or remove it/),
-        ]);
-        expect(complaints).not.toContain('secondary-1');
-        return complaints;
-      });
-    }
+    for (const id of ['secondary-2', 'master']) await cluster.node(id).stop();
+    await cluster.ready(await cluster.startMaster(), ['secondary-1']);
+    // The vote of secondary-1 makes it Healthy, but only its next heartbeat says that it can follow a trim.
+    const advice = await eventually('only secondary-2 blocks the trim', async () => {
+      const { code, complaints } = await rlog(cluster.master, 'trim 2 --yes');
+      expect([code, complaints]).toEqual([1, expect.stringMatching(/secondary-2 is down, .*: start it, or remove it/)]);
+      expect(complaints).not.toContain('secondary-1');
+      return complaints;
+    });
 
-    await adviceAfterRestart('upgrade');
-    await cluster.startSecondary('secondary-2');
-    await cluster.ready(cluster.master);
-    expect(await rlog(cluster.master, 'upgrade')).toMatchObject({ code: 0, out: '3\n' });
-
-    const [, removal] = /\(rlog (.*?)\)/.exec(await adviceAfterRestart('trim 2 --yes'));
+    const [, removal] = /\(rlog (.*?)\)/.exec(advice);
     expect(await rlog(cluster.master, `${removal} --yes`)).toMatchObject({ code: 0 });
     expect(await rlog(cluster.master, 'trim 2 --yes')).toMatchObject({ code: 0, out: '2\n' });
   }),

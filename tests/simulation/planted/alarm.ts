@@ -15,13 +15,14 @@ interface Found {
  * The runs that a bug is looked for in. Unless the bug says otherwise, the roles of the nodes are fixed:
  * a bug that only a rare run shows would need more seeds if any node could lead in some of them.
  */
-export function wishOf({ schedule, wild, promotable, slow, timers, streams = false }: PlantedBug): ProfileWish {
+export function wishOf({ schedule, wild, promotable, slow, timers, oldLog, streams = false }: PlantedBug): ProfileWish {
   return {
     streams,
     slow: slow ?? false,
     promotable: promotable ?? false,
     ...(schedule === undefined ? {} : { schedule }),
     ...(wild === undefined ? {} : { wild }),
+    ...(oldLog === undefined ? {} : { oldLog }),
     ...(timers === undefined ? {} : { timers }),
   };
 }

@@ -13,6 +13,8 @@ export interface PlantedBug {
   readonly promotable?: boolean;
   /** It needs the stream workload. */
   readonly streams?: boolean;
+  /** It needs a run that begins with a log of format 2. */
+  readonly oldLog?: true;
   /** It needs slow disks or links. */
   readonly slow?: true;
   /** It needs a short election timeout. */

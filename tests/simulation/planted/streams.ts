@@ -1,9 +1,9 @@
-/** Planted bugs in units, streams, positions and the format upgrade. Each names the rule that must detect it. */
+/** Planted bugs in units, streams, positions and the migration of an old log. Each names the rule that must detect it. */
 import { Conditions } from '#master/core/admission/conditions';
 import type { Append, MasterEffect } from '#master/core/events';
+import { ControlWriter } from '#master/core/leadership/control-writer';
 import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
-import { MemberTable } from '#master/core/members/member-table';
 import type { NewEntry } from '#protocol/entry';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { StreamIndex } from '#protocol/stream-index';
@@ -44,6 +44,28 @@ function forgetsDroppedPositions() {
       value(stream: string, index: number) {
         const isRetained = (this.streamAt(stream, index)?.index ?? 0) > (bases.get(this) ?? 0);
         return isRetained ? positionAt.call(this, stream, index) : null;
+      },
+    }),
+  ];
+  return () => {
+    for (const restore of undo) restore();
+  };
+}
+
+/** The leadership opens with its epoch record, and leaves the format record to a tick. */
+function opensWithoutFormat() {
+  const { writeOpening } = ControlWriter.prototype;
+  const undo = [
+    replace(ControlWriter.prototype, 'writeOpening', {
+      value(members: readonly string[]) {
+        if (this.openingIndex !== 0) return writeOpening.call(this, members);
+        this.writeEpoch(members);
+        return true;
+      },
+    }),
+    replace(Leadership.prototype, 'opensAt', {
+      value(index: number) {
+        return this.controls.openingIndex > 0 && index >= this.controls.openingIndex;
       },
     }),
   ];
@@ -105,22 +127,7 @@ const BUGS: readonly Omit<PlantedBug, 'seeds'>[] = [
     plant: () =>
       appendsAs((event) => ({ ...event, entries: event.entries.map((entry) => ({ ...entry, position: undefined })) })),
   },
-  {
-    name: 'streams are accepted before the upgrade',
-    rule: 'F1',
-    plant: () =>
-      replace(Conditions.prototype, 'check', {
-        value(event: Append) {
-          const verdict = check.call(this, event);
-          return verdict.outcome === 'not-upgraded' ? { outcome: 'admitted', versions: [1] } : verdict;
-        },
-      }),
-  },
-  {
-    name: 'the log is upgraded despite an older member',
-    rule: 'F1',
-    plant: () => replace(MemberTable.prototype, 'knowsStreams', { value: () => true }),
-  },
+  { name: 'a master opens before the format record', rule: 'F1', oldLog: true, plant: opensWithoutFormat },
 ];
 
 export const PLANTED_STREAM_BUGS: readonly PlantedBug[] = BUGS.map((bug) => ({ ...bug, seeds: 150, streams: true }));

@@ -3,7 +3,7 @@
 import type { WaitingClient } from '#http/wait-signal';
 import type { AppendRequest, ConcernRequest, Outcome, UnitListener, UnitRun } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
-import type { MemberChange, ReadIndex, Trim, TrimOptions, Upgrade } from '#master/core/events';
+import type { MemberChange, ReadIndex, Trim, TrimOptions } from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
 import type { Refused } from '#master/core/refusals';
@@ -130,7 +130,7 @@ export class FakeMaster implements MasterPort {
       version: '0.0.0',
       status: 'ok',
       log: 'aaaaaaaaaaaaaaaa',
-      format: this.format,
+      format: 3,
       epoch,
       first,
       head,
@@ -213,13 +213,6 @@ export class FakeMaster implements MasterPort {
     const unheard = { status: 'Unknown', acked: 0, lag: 0, lastSeenMs: null, httpUrl: null, voter: false } as const;
     if (isNew) this.memberList = [...this.memberList, { id, ...unheard }];
     return { outcome: 'done', isNew };
-  }
-
-  format: 2 | 3 = 3;
-
-  async upgrade(): Promise<Upgrade> {
-    this.format = 3;
-    return { outcome: 'done' };
   }
 
   onTrim = async (before: number, _way?: TrimOptions): Promise<Trim> => {

@@ -46,7 +46,6 @@ export interface SimOptions {
   readonly inMemory?: boolean;
   readonly inFlightBytesMax?: number;
   readonly idRetention?: number;
-  readonly logFormat?: 2 | 3;
   /** A write that a kill interrupts may be on the disk all the same, whole or as a prefix. */
   readonly tornWrites?: boolean;
   /** Anything else that goes wrong. */
@@ -95,7 +94,6 @@ export class SimCluster {
         inMemory: options.inMemory ?? false,
         inFlightBytesMax: options.inFlightBytesMax ?? 1 << 26,
         idRetention: options.idRetention ?? null,
-        logFormat: options.logFormat ?? 2,
         tickMs: TICK_MS,
         asBytes: true,
         cores: options.cores ?? REAL_CORES,

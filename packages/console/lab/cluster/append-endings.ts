@@ -37,7 +37,6 @@ export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs
     case 'wrong-expected-version':
       return refused(versionConflict(request, answer.version), answer.stored ?? false);
     case 'position-ahead':
-    case 'not-upgraded':
     case 'too-many-streams':
     case 'ids-known':
     case 'unreadable':

@@ -68,7 +68,6 @@ export class LabCluster implements Stage {
       isPromotable: setup.leaders === 'any',
       openMembership: false,
       quorumAppend: true,
-      logFormat: 3 as const,
       inFlightBytesMax: IN_FLIGHT_BYTES_MAX,
       tickMs: TICK_MS,
       asBytes: false,

@@ -5,14 +5,12 @@
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { Writer } from '#master/appends/writer';
 import type { AppendRequest } from '#master/core/append';
-import type { MasterPort } from '#master/ports';
 import type { GrantsFile } from '#process/grants/file';
 import { covers } from '#process/grants/grant';
 import { type AppendMessage, entryIn } from './message';
 
 interface Authority {
   readonly grants?: GrantsFile | undefined;
-  readonly master: Pick<MasterPort, 'reader'>;
 }
 
 /**
@@ -22,7 +20,7 @@ interface Authority {
 export function authorize(
   request: AppendRequest,
   message: AppendMessage,
-  { grants, master }: Authority,
+  { grants }: Authority,
 ): AppendRequest | Problem {
   if (grants === undefined) return request;
   const user = userOf(message);
@@ -31,7 +29,7 @@ export function authorize(
     const wanted = user === undefined ? 'amqpDefault, for a message without user_id' : `the name of user_id "${user}"`;
     return { kind: PROBLEM_KINDS.notPermitted, detail: `no grant has ${wanted}` };
   }
-  const entry = new Writer(grant, master.reader).admit(request);
+  const entry = new Writer(grant).admit(request);
   return 'kind' in entry ? entry : { ...request, headers: entry.headers };
 }
 

@@ -4,11 +4,10 @@
  *
  * The conditions are checked in this order:
  *
- * 1. The log's format can hold the entries.
- * 2. The log ends at `expectedSeq`.
- * 3. Each `expectedVersion` matches, in the order of the request's lines. A line is an entry or a *check*,
+ * 1. The log ends at `expectedSeq`.
+ * 2. Each `expectedVersion` matches, in the order of the request's lines. A line is an entry or a *check*,
  *    which tests a stream's version without writing to the stream.
- * 4. No consumer's `position` is beyond the commit.
+ * 3. No consumer's `position` is beyond the commit.
  *
  * The conditions are compared with the end of the log, durable or not, in the same step that assigns the
  * seqs. So if several appends expect the same seq or version, a leader accepts at most one of them. The
@@ -16,7 +15,7 @@
  *
  * Each stream is looked up once per call, and nothing is cached between calls.
  */
-import { hasPosition, isPlainContent, type NewEntry } from '#protocol/entry';
+import { hasPosition, type NewEntry } from '#protocol/entry';
 import type { OutlineView } from '#protocol/log/outline';
 import { type StreamPosting, UNIT_STREAMS_MAX } from '#protocol/stream';
 import type { Check, StreamVersions } from '../append';
@@ -68,7 +67,6 @@ type Unmet = Extract<AppendAnswer, { outcome: 'wrong-expected-version' | 'unread
 
 const NO_CHECKS: readonly Check[] = [];
 const NEVER_WRITTEN: StreamPosting = { index: 0, version: 0 };
-const WITHOUT_STREAMS: Admitted = { outcome: 'admitted', versions: [] };
 
 export class Conditions {
   constructor(
@@ -79,10 +77,8 @@ export class Conditions {
   /** Checks an atomic append, and returns either its versions or the first condition that is not met. */
   check({ entries, expectedSeq, checks = NO_CHECKS }: Append): Admitted | AppendAnswer {
     const { lastSeq } = this.log;
-    const isPlain = checks.length === 0 && entries.every(isPlainContent);
-    if (!isPlain && !this.isUpgraded) return { outcome: 'not-upgraded' };
     if ((expectedSeq ?? lastSeq) !== lastSeq) return { outcome: 'wrong-expected-seq', head: lastSeq };
-    return isPlain ? WITHOUT_STREAMS : this.checkUnit(entries, checks);
+    return this.checkUnit(entries, checks);
   }
 
   /**
@@ -92,27 +88,19 @@ export class Conditions {
    * its conditions. The caller decides all admitted entries together.
    */
   checkPrefix(entries: readonly NewEntry[], mayShare: (entry: NewEntry, at: number) => boolean): Admitted {
-    const { isUpgraded } = this;
     const { commit } = this.log;
     const tallies: Tallies = new Map();
     const versions: (number | undefined)[] = [];
     for (const entry of entries) {
       const { stream, expectedVersion, position = 0 } = entry;
       if (!mayShare(entry, versions.length)) break;
-      const fitsFormat = isUpgraded || isPlainContent(entry);
-      if (!fitsFormat || position > commit) break;
+      if (position > commit) break;
       // Each entry is an append of its own, so it is line 1.
       const tally = stream === undefined ? undefined : this.expect(stream, expectedVersion, 1, tallies);
       if (tally !== undefined && 'outcome' in tally) break;
       versions.push(tally === undefined ? undefined : ++tally.version);
     }
     return { outcome: 'admitted', versions };
-  }
-
-  /** Whether the log is beyond format 2, which cannot hold streams, types, headers or positions. */
-  private get isUpgraded(): boolean {
-    const { outline } = this.log;
-    return outline.formatAt(outline.lastIndex) !== 2;
   }
 
   private checkUnit(entries: readonly NewEntry[], checks: readonly Check[]): Admitted | AppendAnswer {

@@ -15,7 +15,7 @@ import type { Admitted, LogEnd } from './conditions';
 import { Findings } from './idempotency';
 
 /** The facts that a draft depends on. */
-interface DraftedLog extends Pick<LogEnd, 'outline' | 'lastSeq' | 'truncations'> {
+interface DraftedLog extends Pick<LogEnd, 'lastSeq' | 'truncations'> {
   readonly epoch: { readonly reign: string };
 }
 
@@ -45,7 +45,7 @@ export class Draft implements Encoded {
   }
 
   /**
-   * Whether the results still hold. A new epoch, a truncation or an upgrade always invalidates them.
+   * Whether the results still hold. A new epoch or a truncation always invalidates them.
    *
    * Further entries in the log matter only if all ids were new so far, because those entries may have taken
    * the ids or the seqs. An id that was known stays known while the log grows.
@@ -55,6 +55,6 @@ export class Draft implements Encoded {
   }
 }
 
-function historyOf({ epoch, truncations, outline }: DraftedLog): string {
-  return `${epoch.reign}/${truncations}/${outline.formatAt(outline.lastIndex)}`;
+function historyOf({ epoch, truncations }: DraftedLog): string {
+  return `${epoch.reign}/${truncations}`;
 }

@@ -17,7 +17,7 @@ import { extendsLog, type Identity, isPrefixOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';
 import { isMajority, sameVoter } from '#protocol/voters';
-import { endOf, type MessageOf, type Sender, senderKnowsStreams, type WireMessage } from '#protocol/wire/messages';
+import { endOf, type MessageOf, type Sender, type WireMessage } from '#protocol/wire/messages';
 
 /** A node, its store and its log, as the node's messages report them. */
 export interface HeardLog extends Voter {
@@ -43,8 +43,6 @@ interface Heard {
   /** The epoch that the node follows. */
   readonly epoch: number;
   readonly log: HeardLog;
-  /** Whether the node's release knows streams (log format 3), or null if the node has not said so yet. */
-  readonly knowsStreams: boolean | null;
 }
 
 /** A bound above the size of any cluster. Beyond it, the node that was heard longest ago is forgotten. */
@@ -62,9 +60,8 @@ export class HeardLogs {
     const known = this.heard.get(message.node);
     const log = heardIn(message, known?.log ?? null);
     if (log === null) return;
-    const knowsStreams = senderKnowsStreams(message) ?? known?.knowsStreams ?? null;
     this.heard.delete(message.node);
-    this.heard.set(message.node, { at: now, epoch: message.epoch, log, knowsStreams });
+    this.heard.set(message.node, { at: now, epoch: message.epoch, log });
     for (const oldest of this.heard.keys()) {
       if (this.heard.size <= HEARD_MAX) break;
       this.heard.delete(oldest);
@@ -90,11 +87,6 @@ export class HeardLogs {
       extendsLog(identity, own.log) || (identity === own.log && epoch > own.epoch);
     const later = this.recent(now).filter(supersedes);
     return later.length === 0 ? null : Math.max(...later.map(({ epoch }) => epoch));
-  }
-
-  /** Returns the nodes whose release is too old to follow a log with streams (format 3). */
-  older(now: number): readonly string[] {
-    return this.recent(now).flatMap(({ log, knowsStreams }) => (knowsStreams === false ? [log.node] : []));
   }
 
   /** Returns the nodes that hold or have followed another log than `own`. */

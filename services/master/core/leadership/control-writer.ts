@@ -1,12 +1,12 @@
 /** Appends the control records of a leader: its epoch, configurations, trims and the log's format. */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { withNodes } from '#protocol/nodes';
-import { type Control, controlRecord, type LogFormat, type MembersControl, type Voter } from '#protocol/record';
+import { type Control, controlRecord, type MembersControl, type Voter } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 
 /**
- * The facts from which a leadership writes its *opening*: the epoch record, and a first configuration if it
- * bootstraps or forces the log.
+ * The facts from which a leadership writes its *opening*: the epoch record, a first configuration if it
+ * bootstraps or forces the log, and the format record if the log lacks it.
  */
 export interface Opening {
   /** An operator has forced this leadership without a majority. This node is the only voter at first. */
@@ -20,8 +20,6 @@ export interface Opening {
    * this log later.
    */
   readonly namesNodes?: boolean;
-  /** The format of the log if this leadership bootstraps it. The default is 2. */
-  readonly format?: LogFormat;
 }
 
 export class ControlWriter {
@@ -41,11 +39,18 @@ export class ControlWriter {
   ) {}
 
   /**
-   * Appends the first records of the leadership, or appends them again if a failed write has removed them.
-   * Returns false if they are already in the log.
+   * Appends those first records of the leadership that the log lacks, at the start or after a failed write.
+   * Returns false if the log has them all.
    */
   writeOpening(members: readonly string[]): boolean {
-    if (this.openingIndex !== 0 && this.openingIndex <= this.log.outline.lastIndex) return false;
+    const { lastIndex } = this.log.outline;
+    if (this.openingIndex === 0 || this.openingIndex > lastIndex) this.writeEpoch(members);
+    // This record is the whole migration of a log of format 2. It takes an index but no seq.
+    this.writeFormat();
+    return this.log.outline.lastIndex > lastIndex;
+  }
+
+  private writeEpoch(members: readonly string[]): void {
     const previous = this.log.outline.newestConfiguration().members;
     const isBootstrap = previous === null;
     const { node, store } = this.start.self;
@@ -59,11 +64,10 @@ export class ControlWriter {
     const voters = [this.start.self];
     // The format record precedes the configuration. A write that is torn between the two leaves no
     // configuration, so the bootstrap is repeated.
-    if (isBootstrap && this.start.format === 3) this.writeFormat();
+    if (isBootstrap) this.writeFormat();
     if (isBootstrap) this.firstConfigurationIndex = this.writeConfiguration({ control: 'members', voters, members });
     else if (forced)
       this.firstConfigurationIndex = this.writeConfiguration({ ...previous, voters, members, forced: true });
-    return true;
   }
 
   /**
@@ -76,8 +80,8 @@ export class ControlWriter {
     return this.write(namesAllNodes ? withNodes(configuration, this.start.self.node) : configuration);
   }
 
-  /** Appends the record that upgrades the log to format 3, unless the log already has it. */
-  writeFormat(): void {
+  /** Appends the format record, unless the log already has it. */
+  private writeFormat(): void {
     if (this.log.outline.formatIndex === null) this.write({ control: 'format', format: 3 });
   }
 

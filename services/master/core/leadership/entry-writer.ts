@@ -28,8 +28,8 @@ export class EntryWriter {
     const { epoch, reign } = this.id;
     const first = outline.lastSeq + 1;
     // With `separate`, each entry is an append of its own. Otherwise each of several entries gets a `part`:
-    // its number within the unit, and the unit's size. Only log format 3 has that field.
-    const isUnit = entries.length > 1 && separate !== true && outline.formatAt(outline.lastIndex) === 3;
+    // its number within the unit, and the unit's size.
+    const isUnit = entries.length > 1 && separate !== true;
     const numbered = entries.slice(slice.start, slice.end).map((entry, inSlice) => {
       const at = slice.start + inSlice;
       const seq = first + at;

@@ -4,7 +4,7 @@
  * durable. phases/leader.ts owns it. entry-writer.ts and control-writer.ts build the records, and
  * waiting-clients.ts answers the clients.
  *
- *     opening ──the epoch record is committed──▶ open ──the master steps down or stops──▶ over (`end`)
+ *     opening ──its first records are committed──▶ open ──the master steps down or stops──▶ over (`end`)
  *
  * Raft's commit rule applies (§5.4.2): a record is committed once a majority of the voters holds it, provided
  * that it is of this epoch. All earlier records are then committed too. The voters are those of the newest
@@ -92,11 +92,6 @@ export class Leadership {
     'trim',
     'This master stepped down before the trim was complete. Repeat it at the next master.',
   );
-  /** The upgrade requests that wait for the commit of the format record. */
-  readonly upgrades = new PendingReplies(
-    'upgrade',
-    'This master stepped down before the upgrade was committed. It may still take effect: repeat it.',
-  );
   /**
    * The index up to which a majority of the voters has stored the log, whether or not it is committed. It may
    * lie inside an atomic append. It paces batches and announcements.
@@ -164,8 +159,9 @@ export class Leadership {
   }
 
   /**
-   * Appends the epoch record, and a configuration if the log has none or the leadership was forced. The
-   * caller calls it again after a failed write. It does nothing while the records are in the log.
+   * Appends the epoch record, a configuration if the log has none or the leadership was forced, and the format
+   * record if the log has none. The caller calls it again after a failed write. It does nothing while the
+   * records are in the log.
    */
   begin(members: readonly string[], out: MasterEffect[]): void {
     if (!this.controls.writeOpening(members)) return;
@@ -242,7 +238,7 @@ export class Leadership {
 
   /**
    * Advances the commit index as far as the voters' acks allow, and opens the leadership once its epoch
-   * record is committed. Then it answers the clients and operators whose conditions are met.
+   * record and the log's format record are committed. Then it answers the clients and operators whose conditions are met.
    */
   advance(out: MasterEffect[]): void {
     const { log } = this.parts;
@@ -251,17 +247,25 @@ export class Leadership {
     const heldByMajority = this.majorityOf('indexOf');
     // `visible` tells the driver that the part of the log that readers see has changed.
     if (this.mayCount(heldByMajority) && log.recordCommit(heldByMajority)) out.push({ do: 'visible' });
-    // The leadership opens once its epoch record is committed or, with QUORUM_APPEND=false, merely durable.
+    // With QUORUM_APPEND=false, it is enough that the first records are durable.
     const reachedIndex = this.start.withoutQuorum ? log.durableIndex : log.commitIndex;
-    if (!this.isOpen && this.controls.openingIndex > 0 && reachedIndex >= this.controls.openingIndex) {
+    if (!this.isOpen && this.opensAt(reachedIndex)) {
       this.isOpen = true;
       const { epoch, reign } = this.id;
       out.push(trace('info', 'leader.elected', { epoch, reign, log: `${log.outline}` }));
     }
     this.clients.release(out);
-    if (log.outline.formatAt(log.commitIndex) === 3) this.upgrades.finish(() => ({ outcome: 'done' }), out);
     const { index, members } = log.outline.newestConfiguration();
     if (members !== null && index <= log.commitIndex) this.changes.finish(this.members, out);
+  }
+
+  /**
+   * Returns whether the log has the epoch record and the format record up to `index`. No entry may precede the
+   * format record: a store assumes that the entries before it have no stream and belong to no unit.
+   */
+  private opensAt(index: number): boolean {
+    const { openingIndex } = this.controls;
+    return openingIndex > 0 && index >= openingIndex && this.parts.log.outline.formatAt(index) === 3;
   }
 
   /** Whether the configuration may change now. A change must wait until the previous one is committed. */
@@ -285,13 +289,6 @@ export class Leadership {
    */
   trim(bounds: TrimBounds, out: MasterEffect[]): void {
     this.controls.write(trimControl(bounds));
-    this.parts.log.flush(out);
-  }
-
-  /** Appends the format record unless the log has it. The request waits for its commit. */
-  upgrade(request: number, out: MasterEffect[]): void {
-    this.controls.writeFormat();
-    this.upgrades.add({ request });
     this.parts.log.flush(out);
   }
 
@@ -321,7 +318,6 @@ export class Leadership {
     this.clients.end(problem, out);
     this.changes.end(problem, out);
     this.trims.end(problem, out);
-    this.upgrades.end(problem, out);
     this.reads.end(problem, out);
   }
 

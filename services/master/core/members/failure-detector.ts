@@ -58,17 +58,14 @@ export class FailureDetector {
     }
   }
 
-  /**
-   * Records a message from the member. The member becomes Healthy, or Unhealthy if it cannot replicate this
-   * log.
-   */
-  recordHeard(now: number, node: string, canReplicate = true): Transition | null {
+  /** Records a message from the member, which becomes Healthy. */
+  recordHeard(now: number, node: string): Transition | null {
     const member = this.watched.get(node);
     if (member === undefined) return null;
     const silentMs = member.lastSeenAt === null ? null : now - member.lastSeenAt;
     member.lastSeenAt = now;
     member.hasLeft = false;
-    return become(node, member, canReplicate ? 'Healthy' : 'Unhealthy', silentMs);
+    return become(node, member, 'Healthy', silentMs);
   }
 
   /** Marks a member that has announced its shutdown as Unhealthy. */

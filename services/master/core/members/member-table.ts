@@ -3,10 +3,9 @@
  * status (failure-detector.ts), its capabilities, its disk, and whether its log agrees with the master's.
  * membership.ts decides who the members are.
  */
-import type { OutlineView } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import { type MessageOf, senderKnowsStreams, type WireMessage } from '#protocol/wire/messages';
+import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { MissingNode } from '../append';
 import type { MasterEffect } from '../events';
 import { AckTracker } from './ack-tracker';
@@ -38,12 +37,8 @@ export class MemberTable {
   private readonly promotable = new Map<string, boolean>();
   /** Whether a member can follow a trimmed log. */
   private readonly supportsTrims = new Map<string, boolean>();
-  /** Whether a member can follow a log of format 3. */
-  private readonly supportsStreams = new Map<string, boolean>();
   /** The state of each member's disk, from its last heartbeat. */
   private readonly disks = new Map<string, { readonly isFull: boolean; readonly purgedSeq: number }>();
-  /** The members whose release is too old for the format of this log. */
-  private readonly outdated = new Set<string>();
   /** The members whose last message named this log. The others are blank, foreign or not heard yet. */
   private readonly following = new Set<string>();
   /**
@@ -57,10 +52,7 @@ export class MemberTable {
    */
   private readonly joined = new Map<string, string>();
 
-  constructor(
-    bounds: { readonly suspectAfterMs: number; readonly unhealthyAfterMs: number },
-    private readonly outline: Pick<OutlineView, 'formatIndex'>,
-  ) {
+  constructor(bounds: { readonly suspectAfterMs: number; readonly unhealthyAfterMs: number }) {
     this.detector = new FailureDetector(bounds);
   }
 
@@ -72,9 +64,7 @@ export class MemberTable {
     for (const node of [...this.httpUrls.keys()]) if (!members.includes(node)) this.httpUrls.delete(node);
     for (const node of [...this.following]) if (!members.includes(node)) this.following.delete(node);
     for (const node of [...this.supportsTrims.keys()]) if (!members.includes(node)) this.supportsTrims.delete(node);
-    for (const node of [...this.supportsStreams.keys()]) if (!members.includes(node)) this.supportsStreams.delete(node);
     for (const node of [...this.disks.keys()]) if (!members.includes(node)) this.disks.delete(node);
-    for (const node of [...this.outdated]) if (!members.includes(node)) this.outdated.delete(node);
     for (const node of [...this.promotable.keys()]) if (!members.includes(node)) this.promotable.delete(node);
     for (const node of [...this.rolledBack.keys()]) if (!members.includes(node)) this.rolledBack.delete(node);
     for (const node of [...this.joined.keys()]) if (!members.includes(node)) this.joined.delete(node);
@@ -88,9 +78,7 @@ export class MemberTable {
     if (!this.isAlive(node)) this.joined.delete(node);
     this.recordAbility(message);
     this.recordDisk(message, out);
-    const canReplicate = this.checkFormat(node, out);
-    const transition =
-      type === 'leave' ? this.detector.recordLeft(now, node) : this.detector.recordHeard(now, node, canReplicate);
+    const transition = type === 'leave' ? this.detector.recordLeft(now, node) : this.detector.recordHeard(now, node);
     if (transition !== null) out.push(traceOf(transition));
     if ('httpUrl' in message) this.httpUrls.set(node, message.httpUrl);
     if (message.log === null) this.following.delete(node);
@@ -99,12 +87,8 @@ export class MemberTable {
 
   private recordAbility(message: WireMessage & { readonly node: string }): void {
     const { type, node } = message;
-    // A vote from an earlier build never has `canLead`, so the absence of that field in a vote means nothing.
-    const reportsCanLead = type === 'heartbeat' || type === 'join' || (type === 'vote' && message.canLead === true);
-    if (reportsCanLead) this.promotable.set(node, message.canLead === true);
+    if (type === 'heartbeat' || type === 'join' || type === 'vote') this.promotable.set(node, message.canLead === true);
     if (type === 'heartbeat' || type === 'join') this.supportsTrims.set(node, message.knowsTrims === true);
-    const knowsStreams = senderKnowsStreams(message);
-    if (knowsStreams !== null) this.supportsStreams.set(node, knowsStreams);
   }
 
   private recordDisk(message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
@@ -131,21 +115,6 @@ export class MemberTable {
    */
   purgedSeqOf(node: string): number {
     return this.disks.get(node)?.purgedSeq ?? 1;
-  }
-
-  /**
-   * Returns whether the member's release can follow the format of this log. If it cannot, the member counts
-   * as Unhealthy. An older node stops replicating at the format record but keeps sending heartbeats, so it
-   * would otherwise look Healthy.
-   */
-  private checkFormat(node: string, out: MasterEffect[]): boolean {
-    if (this.outline.formatIndex === null || this.supportsStreams.get(node) !== false) {
-      this.outdated.delete(node);
-      return true;
-    }
-    if (!this.outdated.has(node)) out.push(trace('error', 'member.outdated', { peer: node }));
-    this.outdated.add(node);
-    return false;
   }
 
   /**
@@ -269,11 +238,6 @@ export class MemberTable {
   /** The members that are known to be unable to follow a trimmed log. */
   get unableToTrim(): readonly string[] {
     return this.tracker.members.filter((node) => this.supportsTrims.get(node) === false);
-  }
-
-  /** Returns whether the member can follow a log of format 3, or null if it has not said so yet. */
-  knowsStreams(node: string): boolean | null {
-    return this.supportsStreams.get(node) ?? null;
   }
 
   /**

@@ -48,7 +48,7 @@ export class Membership {
   ) {
     const { node, store } = settings;
     this.self = { node, store };
-    this.table = new MemberTable(settings, outline);
+    this.table = new MemberTable(settings);
     this.promotions = this.newPromotions();
     this.wantAll();
     this.followConfiguration();

@@ -51,8 +51,6 @@ export class ConfChanges {
     // Heartbeats count too, because a node sends no join if it already follows this epoch and its queue
     // exists.
     if (message.type !== 'join' && message.type !== 'heartbeat') return;
-    // A node that is too old for the log's format would raise the quorum without ever counting towards it.
-    if (message.knowsStreams !== true && this.state.log.outline.formatIndex !== null) return;
     if (!membership.admit(message.node)) return;
     step.out.push(trace('info', 'member.requested', { peer: message.node }));
     this.proceed(step);

@@ -3,8 +3,8 @@
  * followers' acks.
  *
  * This file mostly routes events. leadership/leadership.ts appends and commits, and the other files in this
- * folder serve linearizable reads and operators' requests. The leader is *open* once the record that begins
- * its epoch is committed (with QUORUM_APPEND=false, once it is durable), and accepts no appends before that.
+ * folder serve linearizable reads and operators' requests. The leader is *open* once the records that begin
+ * its epoch are committed (with QUORUM_APPEND=false, once they are durable), and accepts no appends before.
  */
 import { branchesBetween } from '#protocol/identity';
 import type { LogRecord } from '#protocol/record';
@@ -18,7 +18,6 @@ import { refused } from '../refusals';
 import type { MasterState } from '../state';
 import { ConfChanges } from './conf-changes';
 import { LeaderTransfer } from './leader-transfer';
-import { bootstrapFormat, upgradeLog } from './log-format';
 import type { Addressed, LeaderRequest, Phase, PhaseEvent, RaftNode } from './phase';
 import { answerReads, beginRead } from './read-index';
 import { Trimming } from './trimming';
@@ -43,14 +42,13 @@ export class Leader implements Phase {
   constructor(
     private readonly raft: RaftNode,
     epochId: Sender,
-    now: number,
   ) {
     const { state } = raft;
     const { self, log, membership: members, inboxes, settings } = state;
     this.state = state;
     this.locksTakenWhenLastLed = state.broker.locksTaken;
     this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
-    this.leadership = this.createLeadership(epochId, now);
+    this.leadership = this.createLeadership(epochId);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
     this.stalls?.setBusy(state.isBusy);
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, adapter: state }, settings, inboxes);
@@ -110,8 +108,6 @@ export class Leader implements Phase {
         return this.confChanges.request(event, step);
       case 'trim':
         return this.trimming.trim(event, step);
-      case 'upgrade':
-        return upgradeLog(state, leadership, event, step);
       case 'transfer':
         return this.transfer.begin(event, step) ? this.broadcast(step) : undefined;
 
@@ -235,7 +231,7 @@ export class Leader implements Phase {
     return `${this.name} (${this.publisher.window})`;
   }
 
-  private createLeadership({ epoch, reign, log: requestedLog }: Sender, now: number): Leadership {
+  private createLeadership({ epoch, reign, log: requestedLog }: Sender): Leadership {
     const { self, log, force, membership, pendingIds: pending, settings } = this.state;
     const parts = { log, window: this.publisher.window, positions: membership.table.tracker, pending, membership };
     const held = log.outline.identity;
@@ -245,7 +241,6 @@ export class Leader implements Phase {
       // `lost` lists the branches that the vote request named, but of which this log has no records. Only a
       // forced leader can have such branches.
       lost: held === null || requestedLog === null ? [] : branchesBetween(held, requestedLog),
-      format: bootstrapFormat(this.state, now),
       withoutQuorum: !settings.quorumAppend,
       // Another promotable node may lead later, so configurations name this node as well as its members.
       namesNodes: settings.promotable === true,
@@ -310,16 +305,15 @@ export class Leader implements Phase {
     if (!this.state.broker.hasLock) this.announceToMembers(step);
   }
 
-  /** Refuses the appends, trims and upgrades whose records were dropped after a failed write. */
+  /** Refuses the appends and trims whose records were dropped after a failed write. */
   private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {
-    const { log, membership } = this.state;
-    const { clients, trims, upgrades, durableIndex } = this.leadership;
+    const { membership } = this.state;
+    const { clients, trims, durableIndex } = this.leadership;
     const why = `could not be stored: ${what}.`;
     // The dropped records may include a configuration. The number of nodes that each client's write concern
     // needs is therefore computed again.
     clients.recount();
     trims.refuse('storage', `The trim ${why}`, out, ({ index }) => index > durableIndex);
-    if (log.outline.formatIndex === null) upgrades.refuse('storage', `The upgrade ${why}`, out);
     for (const { request } of clients.dropAfter(durableIndex))
       out.push({ do: 'answer', request, answer: refused('storage', `The entry ${why}`, membership.situation(now)) });
   }

@@ -10,7 +10,6 @@ import type { LogRecord, Voter } from '#protocol/record';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
 import type { Campaign } from '../election/campaign';
 import type { EventOf, Step } from '../events';
-import type { Refused } from '../refusals';
 import type { MasterState } from '../state';
 
 /** A wire message, and the queue for its answer. */
@@ -20,17 +19,13 @@ export interface Addressed<Message> {
 }
 
 /** The requests that only a leader serves, apart from appends. */
-export type LeaderRequest = EventOf<'readIndex' | 'remove' | 'admit' | 'trim' | 'upgrade' | 'transfer'>;
-
-/** An upgrade request, with the refusal that an append would get now, or null if appends are accepted. */
-export type UpgradeRequest = EventOf<'upgrade'> & { readonly refusal: Refused | null };
+export type LeaderRequest = EventOf<'readIndex' | 'remove' | 'admit' | 'trim' | 'transfer'>;
 
 /** An event as the current phase receives it. */
 export type PhaseEvent =
   | EventOf<'up' | 'down' | 'locked' | 'lockConfirmed' | 'declared' | 'confirmed' | 'nacked' | 'unconfirmed'>
   | EventOf<'hardStateSaved' | 'storeFailed' | 'giveUp' | 'busy' | 'force' | 'shutdown'>
-  | Exclude<LeaderRequest, { readonly type: 'upgrade' }>
-  | UpgradeRequest
+  | LeaderRequest
   | { readonly type: 'stored'; readonly records: readonly LogRecord[] }
   /** The first retained seq has moved. */
   | { readonly type: 'trimmed' }

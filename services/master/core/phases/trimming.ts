@@ -101,22 +101,19 @@ export class Trimming {
   /**
    * Returns the nodes that prevent a trim, because they may be unable to follow a trimmed log.
    *
-   * A node of an older release would reject every record from the first trim record on. An in-memory node
-   * could never catch up after a restart. So before the first trim record, every member must have said that
-   * it can follow.
+   * An in-memory node could never catch up after a restart. So before the first trim record, every member
+   * must have said that it can follow.
    *
-   * A member that has not said so yet is tolerated in three cases, in which the trim cannot stop its
-   * replication:
+   * A member that has not said so yet is tolerated in three cases:
    *
    * - The trim is unrecorded, so it writes no record.
    * - The log already has a trim record, so another one does no new harm.
-   * - The trim is a purge or the remedy for a full disk, and the log has format 3. Every member of such a log
-   *   understands trim records.
+   * - The trim is a purge or the remedy for a full disk, and so cannot wait.
    */
   private unableNodes({ purge = false, isUnrecorded = false }: TrimLog): readonly string[] {
     const { log, membership, settings, self } = this.state;
     const { outline } = log;
-    const isUrgent = outline.format === 3 && (purge || this.state.fullNodes.length > 0);
+    const isUrgent = purge || this.state.fullNodes.length > 0;
     const toleratesSilent = isUnrecorded || isUrgent || outline.firstSeqAt(outline.lastIndex) > 1;
     // `withoutTrims` is `unableToTrim` plus the members that have not said yet whether they can follow.
     const unable = toleratesSilent ? membership.table.unableToTrim : membership.table.withoutTrims;

@@ -53,7 +53,7 @@ const FRAMINGS: ReadonlyMap<string, Framing> = new Map([
 ]);
 const ID_OF_MANY: RequestFault = { path: ID_HEADER, message: 'is for one entry: give each line its own id' };
 
-export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: AppendOptions): RequestHead {
+export function readRequestHead(ctx: Context, { defaultWriteConcern }: AppendOptions): RequestHead {
   const { req } = ctx;
   const { framing, query, faults } = queryOf(ctx, isNdjson(ctx));
   const { order, faults: orderFaults } = readOrderHeader(req);
@@ -72,7 +72,7 @@ export function readRequestHead(ctx: Context, { defaultWriteConcern, master }: A
     order: order && grant?.name ? inNamespace(order, grant.name) : order,
     holds,
     isImport: /^true$/i.test(String(req.headers['rlog-import'])),
-    writer: grant && new Writer(grant, master.reader, (problem) => reportProblem(ctx, problem)),
+    writer: grant && new Writer(grant, (problem) => reportProblem(ctx, problem)),
   };
 }
 

@@ -18,7 +18,6 @@ import { STATE_OPERATIONS } from '#node/state/operations';
 import { LEASE, RELEASE_QUERY } from '../lease-routes';
 import { ADMIT, forceBody, TRANSFER } from '../member-routes';
 import { TRIM } from '../trim-route';
-import { UPGRADE } from '../upgrade-route';
 import { WHAT_IF_QUERY } from '../what-if-route';
 import { FORCE_PLANS, FORCED, HISTORY, REPLICATION, WHAT_IF } from './schemas';
 
@@ -84,14 +83,6 @@ const APPENDING: Operations = {
     body: { 'application/json': TRIM },
     responses: { 200: jsonResponse('The first entry that is kept.', TRIMMED) },
     problems: [PROBLEM_KINDS.notTrimmable, PROBLEM_KINDS.notPurged, ...BAD_BODY, ...REFUSALS],
-  },
-  'POST /log/upgrade': {
-    summary: 'Upgrade the log format',
-    description:
-      'Enables streams and crash-atomic bulk appends on a log of format 2. Irreversible: nodes of older releases can no longer follow the log. Idempotent.',
-    body: { 'application/json': UPGRADE },
-    responses: { 200: jsonResponse('The upgrade is committed.', UPGRADE) },
-    problems: [PROBLEM_KINDS.notUpgradable, ...BAD_BODY, ...REFUSALS],
   },
   'GET /health': {
     summary: 'The state of the log, as this node sees it',

@@ -230,14 +230,6 @@ test('a group that finds the store closed when the node stops is no failure', as
   expect(failures).toEqual([]);
 });
 
-test('a node of an older release is shown until it was upgraded', () => {
-  const what = { type: 'join', bytes: 1, queue: 'rlog.replies', what: 'sends no log', outdatedNode: 's1' };
-  events?.malformed(what);
-  expect(node.health().outdated).toEqual(['s1']);
-  events?.message({ type: 'leave', epoch: 0, reign: '', log: null, node: 's1' }, null, null);
-  expect(node.health().outdated).toBeUndefined();
-});
-
 test('what happened to appends, batches and elections is counted', async () => {
   await appendUnit(node, APPEND, NEVER);
   await appendUnit(node, APPEND, NEVER);

@@ -87,7 +87,6 @@ describe('the settings of a master', () => {
       openMembership: false,
       defaultWriteConcern: 'all',
       quorumAppend: true,
-      logFormat: 3,
       standby: false,
       suspectAfterMs: 1500,
       unhealthyAfterMs: 3000,
@@ -111,7 +110,6 @@ describe('the settings of a master', () => {
       DEFAULT_W: '4',
       AMQP_URL: 'amqp://u:p@one:5672/v,amqps://two',
       PUBLIC_URL: 'http://m.example:80/',
-      LOG_FORMAT: '2',
       QUORUM_APPEND: 'false',
       QUEUE_TYPE: 'quorum',
       COMMITTED_STREAM: 'true',
@@ -125,7 +123,6 @@ describe('the settings of a master', () => {
       http: { publicUrl: 'http://m.example:80' },
       store: { kind: 'disk', directory: './data/m-1' },
       quorumAppend: false,
-      logFormat: 2,
       queueType: 'quorum',
       committedStream: { maxAge: '7D', maxBytes: 10 * 1024 * MEBIBYTE },
     });
@@ -287,7 +284,6 @@ describe('the settings of a master', () => {
     ['QUEUE_MAX_BYTES', { QUEUE_MAX_BYTES: '1G' }],
     ['RETENTION_BYTES', { RETENTION_BYTES: '1.000GB' }],
     ['RETENTION_ENTRIES', { RETENTION_ENTRIES: '1GB' }],
-    ['LOG_FORMAT', { LOG_FORMAT: '4' }],
     ['MAX_READERS', { MAX_READERS: '0' }],
     ['MAX_READ_BYTES', { MAX_READ_BYTES: '1000' }],
     ['MAX_WAIT_MS', { MAX_WAIT_MS: '86400001' }],
@@ -375,7 +371,6 @@ test.each<[string, string, object, string | null]>([
   ['RETENTION_BYTES', '10GB', { retention: { bytes: 1e10 } }, null],
   ['RETENTION_BYTES', '1.5 GiB', { retention: { bytes: 1536 * MEBIBYTE } }, null],
   ['RETENTION_BYTES', '10', { retention: { bytes: 10 } }, '10 bytes'],
-  ['LOG_FORMAT', 'json', { logFormat: 3 }, 'is ignored'],
 ])('%s=%j means %j, with the warning %j', (variable, text, meaning, warning) => {
   const warnings = warning === null ? [] : [{ variable, message: expect.stringContaining(warning) }];
   expect(readMasterSettings({ COMMITTED_STREAM: 'true', [variable]: text })).toMatchObject({ ...meaning, warnings });

@@ -96,7 +96,6 @@ it.each<[string, AppendAnswer, readonly Way[]]>([
   ['id-conflict', { outcome: 'id-conflict', lines: [2], seq: 7 }, APPENDS],
   ['id-reserved', { outcome: 'id-reserved', lines: [2] }, APPENDS],
   ['too-large', { outcome: 'too-large', lines: [2], bytesMax: 9 }, APPENDS],
-  ['not-upgraded', { outcome: 'not-upgraded' }, APPENDS],
   ['wrong-expected-seq', { outcome: 'wrong-expected-seq', head: 9, stored: 'unknown' }, APPENDS],
   ['wrong-expected-version', { outcome: 'wrong-expected-version', stream: 's', version: 3, seq: 8, line: 2 }, APPENDS],
   ['position-ahead', { outcome: 'position-ahead', commit: 2 }, APPENDS],

@@ -64,7 +64,6 @@ it.each([
   ['a check', '{"stream":"s","expectedVersion":1,"check":true}', {}],
   ['an expectedSeq', m({ expectedSeq: 2 }), {}],
   ['an expectedSeq in the query', m(), { query: 'expectedSeq=7' }],
-  ['a stream in a log of format 2', m({ stream: 's' }), { env: { LOG_FORMAT: '2' } }],
   ['a timeout', m({ id: null }), { query: 'w=2&timeoutMs=0' }],
   ['too many nodes', m(), { query: 'w=3' }],
   ['terms that differ from the query', m({ w: 2, timeoutMs: 5, type: 1 }), { query: 'w=1&timeoutMs=6' }],

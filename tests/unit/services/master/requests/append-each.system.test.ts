@@ -597,15 +597,6 @@ describe('appends to streams', () => {
       expect(answer).toMatchObject({ status: 413, brokerBytesMax: 8_000 });
   });
 
-  it('a log of format 2 refuses the new fields and writes no part', async () => {
-    await start({ LOG_FORMAT: '2' });
-    for (const field of [{ stream: 's' }, { type: 't' }, { headers: {} }])
-      for (const answer of await inEveryMode({ message: 'm', ...field }))
-        expect(answer).toMatchObject({ type: '/problems/not-upgraded', stored: false });
-    await bulk(['a', 'b']);
-    expect((await entries()).map(({ part }) => part)).toEqual([undefined, undefined]);
-  });
-
   it('names every invalid field at once, in every mode', async () => {
     await start();
     const bad = { stream: 'a b', type: 7, headers: { K: 'v' }, expectedVersion: -1, position: 0.5, version: 1 };

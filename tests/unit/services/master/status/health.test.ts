@@ -22,7 +22,7 @@ function healthOf(environment: Environment, hindrances: readonly string[] = []) 
   };
   const state = new MasterState({ ...settings, ...self }, start);
   state.counters.resends = 4;
-  const found = { members: [], outdated: [], shortage: null, hindrances, policiesUnknown: null, counted };
+  const found = { members: [], shortage: null, hindrances, policiesUnknown: null, counted };
   return masterHealth({ view: new MasterView(new Raft(state)), settings, ...found }, 0);
 }
 

@@ -104,15 +104,6 @@ test('rlog-writer counts against the header limits', async () => {
     });
 });
 
-test('a log of format 2 gets no mark until it is upgraded', async () => {
-  await log.stop();
-  log = await startSharedLog({ all: { tokens: ['all-token'], append: [''] } }, { LOG_FORMAT: '2' });
-  await append('all', { message: 'before' });
-  await log.clientOf('api').upgrade();
-  await append('all', { message: 'after' });
-  expect((await log.entries()).map(({ headers }) => headers)).toEqual([undefined, { 'rlog-writer': 'all' }]);
-});
-
 test('grants that clash with a token file are loaded once that file changes', async () => {
   await log.stop();
   const APPEND_TOKEN_FILE = writeGrants('moved-token');

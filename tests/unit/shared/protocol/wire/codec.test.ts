@@ -197,42 +197,11 @@ const EVERY_KIND = [...PLAIN_MESSAGES, batch(2, [{ message: 'one', id: 'a' }])].
   (message) => [message.type, message] as const,
 );
 
-describe('a message that does not say which log its sender belongs to', () => {
-  const withoutLog = ({ log: _, ...body }: Record<string, unknown>) => body;
-
-  test.each(EVERY_KIND)('is of a release that has to be upgraded: %s', (type, message) => {
-    expect(faultOf(type, changedBody(message, withoutLog)).isOutdated).toBe(true);
-  });
-
-  test.each(EVERY_KIND)('is not to be confused with one that says something else wrongly: %s', (type, message) => {
-    for (const log of [7, '', 'x'.repeat(1_025)])
-      expect(
-        faultOf(
-          type,
-          changedBody(message, (body) => ({ ...body, log })),
-        ).isOutdated,
-      ).toBe(false);
-    expect(
-      faultOf(
-        type,
-        changedBody(message, (body) => ({ ...body, reign: 7 })),
-      ).isOutdated,
-    ).toBe(false);
-  });
-
-  test.each(['{}', '[]', 'null', '7', '{"epoch":'])('is not meant by %s, which says no epoch either', (text) => {
-    expect(faultOf('ack', Buffer.from(text)).isOutdated).toBe(false);
-  });
-
-  test('is taken when it says that it is blank', () => {
-    for (const [type, message] of EVERY_KIND)
-      expect(
-        decodeWire(
-          type,
-          changedBody(message, (body) => ({ ...body, log: null })),
-        ).log,
-      ).toBeNull();
-  });
+test.each(EVERY_KIND)('a message must name the log of its sender: %s', (type, message) => {
+  for (const log of [undefined, 7, '', 'x'.repeat(1_025)]) {
+    const body = changedBody(message, (fields) => ({ ...fields, log }));
+    expect(faultOf(type, body).message).toContain('log');
+  }
 });
 
 test('a kind that is not known is refused', () => {

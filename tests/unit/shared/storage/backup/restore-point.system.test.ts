@@ -118,7 +118,7 @@ describe.each([false, true])('with sameLog %s', (sameLog) => {
 
   it('control records that may be later than the time are left out and named', async () => {
     await log.append(source.trimRecord(9), source.formatRecord(), source.epochRecord());
-    const undone = { seqs: TEN, format: 2, deviations: { undated: ['trim', 'format'] } };
+    const undone = { seqs: TEN, format: 2, deviations: { undated: ['trim'] } };
     expect(await restored(noonOf(10))).toMatchObject(undone);
     await append(1);
     expect(await restored(noonOf(10))).toMatchObject(undone);

@@ -21,7 +21,6 @@ test.each<[string, Control]>([
   ['the trim before entry 4, the purge before entry 3', { control: 'trim', first: 4, purge: 3 }],
   ['the addition of member c', { ...CONFIGURATION, members: ['b', 'c'] }],
   ['the removal of member b', { ...CONFIGURATION, members: [], removed: ['b'] }],
-  ['the upgrade to format 3', { control: 'format', format: 3 }],
 ])('a plan names %s only if it truncates that record', (words, control) => {
   const cutting = planWithout(holeBetween([CONFIGURATION], [control]), LEADING);
   const keeping = planWithout(holeBetween([CONFIGURATION, control], []), LEADING);

@@ -3,11 +3,12 @@ import type { WriteConcern } from '#protocol/write-concern';
 import { LeadershipHarness, leadershipOfThree, REIGN, SELF } from '../leadership-harness';
 
 describe('the beginning', () => {
-  test('the first leadership ever begins with its own record and a configuration of this master alone', () => {
+  test('the first leadership ever begins with its own record, the format and a configuration of this master alone', () => {
     const harness = new LeadershipHarness(['s1', 's2']);
     harness.begin();
     expect(harness.stored.map(({ control }) => control)).toEqual([
       { control: 'epoch', reign: REIGN, ...SELF },
+      { control: 'format', format: 3 },
       { control: 'members', voters: [SELF], members: ['s1', 's2'] },
     ]);
     expect(harness.leadership.open).toBe(true);
@@ -36,13 +37,13 @@ describe('the beginning', () => {
     const harness = new LeadershipHarness([]);
     harness.do((out) => harness.leadership.begin([], out));
     harness.do((out) => harness.leadership.begin([], out));
-    expect(harness.log.outline.lastIndex).toBe(2);
+    expect(harness.log.outline.lastIndex).toBe(3);
     harness.log.dropUnstored();
 
     harness.do((out) => harness.leadership.begin([], out));
     harness.store();
     expect(harness.leadership.open).toBe(true);
-    expect(harness.stored).toHaveLength(2);
+    expect(harness.stored).toHaveLength(3);
   });
 });
 
