@@ -9,7 +9,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { mayBeAccepted } from './certificate-trust';
-import { CredentialFile, encodingOf } from './credential-file';
+import { CredentialFile } from './credential-file';
 import { readNamedFile } from './file-error';
 import { pathField } from './setting-fields';
 import type { SettingFields, SettingRelation, SettingValues } from './settings';
@@ -58,7 +58,7 @@ export function readServerCertificate({ cert, key, clientCa }: ServerCertificate
 
 function readPem(file: string): Buffer {
   const pem = readNamedFile(file);
-  if (encodingOf(pem) !== 'utf-8') throw new Error(`${file} is UTF-16, which OpenSSL cannot read: save it as UTF-8`);
+  if (pem.includes(0)) throw new Error(`${file} has a NUL, so it is not in PEM form, which is text in ASCII or UTF-8`);
   return pem;
 }
 

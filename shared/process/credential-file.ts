@@ -1,18 +1,18 @@
 /** Reads credentials from files that may be replaced while the process runs. */
 import { statSync } from 'node:fs';
+import { decoderFor, ENCODING_ADVICE } from './text-decoder';
 
-/** Decodes UTF-8, or the UTF-16 that PowerShell's `>` writes, and drops a byte order mark. */
+/** Decodes the content of a file. Throws an `Error` that gives the cause and quotes none of the content. */
 export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
-}
-
-/**
- * Detects the encoding from the first two bytes. Without a byte order mark, UTF-16 is recognised by the NUL
- * byte in its first character.
- */
-export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
-  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';
+  const decoder = decoderFor(bytes);
+  let text: string;
+  try {
+    text = decoder.decode(bytes);
+  } catch (cause) {
+    throw new Error(`the file is not valid ${decoder.encoding.toUpperCase()}: ${ENCODING_ADVICE}`, { cause });
+  }
+  if (text.includes('\0')) throw new Error(`the file has a NUL, so it is not plain text: ${ENCODING_ADVICE}`);
+  return text;
 }
 
 /**

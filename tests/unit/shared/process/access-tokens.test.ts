@@ -91,9 +91,21 @@ describe('tokens', () => {
   });
 });
 
-test.each(['\ufeffsecret\r\n', 'secret'])('a token file with %j is read in UTF-8 and UTF-16', (text) => {
-  for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+const utf16 = (text: string) => Buffer.from(text, 'utf16le');
+
+test('a token file is read in the encoding that its byte order mark selects', () => {
+  const text = '\ufeffsecret\r\n';
+  for (const bytes of [Buffer.from(text), utf16(text), utf16(text).swap16()])
     expect(read({ API_TOKEN_FILE: fileWith(bytes) })).toMatchObject([{ token: 'secret' }]);
+});
+
+test.each([
+  ['has a NUL', utf16('secret')],
+  ['has a NUL', utf16('secret').swap16()],
+  ['is not valid UTF-8', Buffer.from('secr\xe9t', 'latin1')],
+  ['is not valid UTF-16LE', utf16('\ufeffsecret').subarray(0, -1)],
+])('a token file that %s is refused', (cause, bytes) => {
+  expect(faultsOf({ API_TOKEN_FILE: fileWith(bytes) })).toEqual([expect.stringContaining(cause)]);
 });
 
 test.each(['API_TOKEN_FILE', 'AMQP_URL_FILE'])('--print-config shows the path of %s, not the secret', (variable) => {

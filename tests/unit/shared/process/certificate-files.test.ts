@@ -9,6 +9,8 @@ const authority = certificates.authority('authority');
 const { cert, key } = certificates.issue('node', authority);
 const text = join(certificates.folder, 'text');
 writeFileSync(text, 'no certificate');
+const utf16 = join(certificates.folder, 'utf16');
+writeFileSync(utf16, '\ufeff-----BEGIN PRIVATE KEY-----', 'utf16le');
 const missing = join(certificates.folder, 'missing');
 afterAll(() => certificates.remove());
 
@@ -47,6 +49,7 @@ testWithCertificates.each<[string, Environment, RegExp]>([
   ['authorities of clients alone', { HTTP_TLS_CLIENT_CA_FILE: cert }, /^HTTP_TLS_CERT_FILE must be set/],
   ['a file that is not there', { HTTP_TLS_CERT_FILE: missing, HTTP_TLS_KEY_FILE: key }, /missing/],
   ['a key for another certificate', { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: authority.key }, /cannot be used/],
+  ['a key in UTF-16', { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: utf16 }, /utf16 has a NUL, so it is not in PEM/],
   ['a text for a broker authority', { AMQP_CA_FILE: text }, /^AMQP_CA_FILE .*has no certificate/],
 ])('%s stops the process', (_, environment, fault) => {
   expect(faultsOf(environment)).toEqual([expect.stringMatching(fault)]);

@@ -11,7 +11,7 @@ test.each([
   ['plain UTF-8', TEXT],
   ['a byte order mark and CRLF', `\ufeff${TEXT.replaceAll('\n', '\r\n')}`],
   ['UTF-16LE', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
-  ['UTF-16BE without a mark', Buffer.from(TEXT, 'utf16le').swap16()],
+  ['UTF-16BE', Buffer.from(`\ufeff${TEXT}`, 'utf16le').swap16()],
   ['comments and trailing commas', `// teams\n${TEXT.replaceAll('"]', '", /* more */]')}`],
 ])('a grants file with %s is read', (_, content) => {
   const grant = { name: 'shipping', append: ['shipping.'], read: ['orders.', 'shipping.'] };
