@@ -42,8 +42,8 @@ export function readJsonBytes(request: IncomingMessage, bounds: BodyBounds): Pro
 
 export function parseJsonBody(bytes: Buffer): JsonBody {
   if (bytes.length === 0) return invalidBody('empty');
+  if (!isUtf8(bytes)) return invalidBody('not UTF-8');
   const text = textOf(bytes);
-  if (!isUtf8(bytes)) return invalidBody(isUtf16(text) ? UTF16_FAULT : 'not UTF-8');
   try {
     return { value: parseBoundedJson(text) };
   } catch (error) {
@@ -53,24 +53,11 @@ export function parseJsonBody(bytes: Buffer): JsonBody {
 
 /** Returns the problem for a body on which the JSON parser threw `error`. */
 export function unparsedBody(text: string, error: unknown): JsonBody {
-  return invalidBody(isUtf16(text) ? UTF16_FAULT : jsonFault(error) + quotingHint(text));
+  return invalidBody(text.includes('\0') ? NUL_FAULT : jsonFault(error));
 }
 
-/**
- * Returns a hint if a shell seems to have mangled the quotes in `text`, and '' otherwise. Windows PowerShell
- * and cmd.exe turn the argument '{"a": 1}' into {a: 1}, and cmd.exe also keeps the single quotes.
- */
-export function quotingHint(text: string): string {
-  if (!/^\s*(?:'|\[?\{\s*\\?\w)/.test(text)) return '';
-  return '; JSON needs double quotes, which a shell such as PowerShell may have removed: send the body from a file, or use rlog';
-}
-
-export const UTF16_FAULT = 'UTF-16, not UTF-8; save it as UTF-8, or convert it with iconv';
-
-/** Recognizes JSON in UTF-16 that was decoded as UTF-8, by the NUL next to its first character. */
-export function isUtf16(text: string): boolean {
-  return /^(?:\uFFFD{2})?(?:[\s"[{]\0|\0[\s"[{])/.test(text);
-}
+/** Continues "the body is …". The parser's own error would blame a character that no editor shows. */
+export const NUL_FAULT = 'not JSON in UTF-8: it has a NUL byte';
 
 export function invalidBody(what: string): JsonBody {
   return { problem: invalidRequest([{ path: '', message: `the body is ${what}` }]) };

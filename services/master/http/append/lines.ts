@@ -3,7 +3,7 @@
  * slices, between which the event loop can do other work.
  */
 import { isUtf8 } from 'node:buffer';
-import { isUtf16, quotingHint, textOf, UTF16_FAULT } from '#http/body/json';
+import { NUL_FAULT, textOf } from '#http/body/json';
 import { SLICE_BYTES } from '#http/body/raw';
 import { normalizeAppend } from '#master/appends/request';
 import type { Sliced } from '#master/requests/scheduler';
@@ -19,8 +19,8 @@ export const FAULTS_EXPLAINED_MAX = 1_000;
 export type ParsedLine =
   { readonly value: string | object; readonly positionBytes?: number } | { readonly fault: string };
 
-const ARRAY_HINT = "send one element per line, as jq -c '.[]' prints them";
-const SNIFFED_BYTES = 4_096;
+/** The number of bytes at each end of a body that `formatFault` looks at. */
+const EDGE_BYTES = 4_096;
 const LINE_FEED = 0x0a;
 const SPACE = 0x20;
 /** The white space of JSON. `SPACE` has the highest code, so most characters need no lookup here. */
@@ -37,15 +37,15 @@ export const SLICE_LINES_MAX = 1_024;
  * a whole, because some of its lines can be valid, such as the last element of an indented array.
  */
 export function formatFault(body: Buffer): string | null {
-  const start = textOf(body.subarray(0, 16));
-  if (isUtf16(start)) return `the body is ${UTF16_FAULT}`;
+  const start = body.subarray(0, EDGE_BYTES);
+  if (start.includes(0)) return `the body is ${NUL_FAULT}`;
   // An array that spans several lines has a first line that is only `[`, or that begins with `[` and ends
   // with `,` or `{`. Its last line ends with `]`.
   const isArray =
-    /^\s*\[/.test(start) &&
-    /^\s*\[(?:.*[,{])?[ \t\r]*\n/.test(textOf(body.subarray(0, SNIFFED_BYTES))) &&
-    body.subarray(-SNIFFED_BYTES).toString().trimEnd().endsWith(']');
-  return isArray ? `the body is a JSON array: ${ARRAY_HINT}` : null;
+    /^\s*\[/.test(textOf(start.subarray(0, 16))) &&
+    /^\s*\[(?:.*[,{])?[ \t\r]*\n/.test(textOf(start)) &&
+    body.subarray(-EDGE_BYTES).toString().trimEnd().endsWith(']');
+  return isArray ? "the body is a JSON array: send one element per line, as jq -c '.[]' prints them" : null;
 }
 
 /**
@@ -126,15 +126,14 @@ function parseLineBytes(latin1: string): ParsedLine | null {
 
 /** Parses one line. Returns null if it has only Unicode white space. */
 function parseLine(text: string): ParsedLine | null {
-  const trimmed = text.trim();
-  if (trimmed === '') return null;
+  if (text.trim() === '') return null;
   let value: unknown;
   try {
     value = parseBoundedJson(text);
   } catch (error) {
-    return { fault: `is ${jsonFault(error)}${hintFor(trimmed)}` };
+    return { fault: `is ${jsonFault(error)}` };
   }
-  const parsed = lineOfValue(value, trimmed);
+  const parsed = lineOfValue(value);
   return namesPosition(value) ? { ...parsed, positionBytes: Buffer.byteLength(text) + 1 } : parsed;
 }
 
@@ -146,21 +145,9 @@ export function namesPosition(value: unknown): boolean {
 /**
  * Accepts a JSON value as a line if it is a string or an object. In an object, `normalizeAppend` converts
  * quoted numbers and removes optional fields that are null.
- * @param text the source of the line, from which a fault's hint is derived
  */
-export function lineOfValue(value: unknown, text = ''): ParsedLine {
+export function lineOfValue(value: unknown): ParsedLine {
   if (typeof value === 'string') return { value };
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return { value: normalizeAppend(value) };
-  return { fault: `must be a JSON object with a message, or a JSON string${hintFor(text)}` };
-}
-
-/**
- * Returns advice for a common mistake that the line shows, to be appended to its fault, or '' if there is
- * none.
- */
-function hintFor(line: string): string {
-  if (line.includes('\r')) return '; lines must end with LF or CRLF, not CR alone';
-  if (/^\[\s*["{]/.test(line)) return `; for a JSON array, ${ARRAY_HINT}`;
-  if (line === '{') return '; each object must be on one line, as jq -c prints it';
-  return line.endsWith(',') ? '; a line must not end with a comma' : quotingHint(line);
+  return { fault: 'must be a JSON object with a message, or a JSON string' };
 }

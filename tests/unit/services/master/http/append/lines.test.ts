@@ -27,7 +27,7 @@ test('both modes find every message and every bad line, however the file was sav
       .tuple(fc.string({ unit: anyCharacter }), fc.boolean())
       .map(([message, isBare]) => ({ kind: 'good', message, text: JSON.stringify(isBare ? message : { message }) })),
     fc.constantFrom('', ' \t', '\u00a0').map((text) => ({ kind: 'blank', message: '', text })),
-    fc.constantFrom('{', 'null', '"a",', 'text\0', '{"mesage":""}').map((text) => ({ kind: 'bad', message: '', text })),
+    fc.constantFrom('{', 'null', '"a",', 'text', '{"mesage":""}').map((text) => ({ kind: 'bad', message: '', text })),
   );
   fc.assert(
     fc.property(fc.array(line), fc.constantFrom('\n', '\r\n'), fc.constantFrom('', '\ufeff'), (lines, end, mark) => {
@@ -94,13 +94,15 @@ describe('over HTTP', () => {
   const utf16 = (text: string) => Buffer.from(text, 'utf16le');
 
   test.each([
-    ['UTF-16', 'json', '/messages', utf16('\ufeff{"message":"a"}')],
-    ['UTF-16', 'json', '/members', utf16('\ufeff{"id":"a"}')],
-    ['UTF-16', 'x-ndjson', '/messages', utf16('"a"\n"b"')],
-    ['UTF-16', 'x-ndjson', '/messages?atomic=false', utf16('\ufeff"a"\n"b"').swap16()],
-    ['not CR alone', 'x-ndjson', '/messages', '"a"\r"b"\r'],
+    ['not UTF-8', 'json', '/messages', utf16('\ufeff{"message":"a"}')],
+    ['a NUL byte', 'json', '/messages', utf16('{"message":"a"}')],
+    ['a NUL byte', 'json', '/members', utf16('\ufeff{"id":"a"}')],
+    ['a NUL byte', 'x-ndjson', '/messages', utf16('"a"\n"b"')],
+    ['a NUL byte', 'x-ndjson', '/messages?atomic=false', utf16('\ufeff"a"\n"b"').swap16()],
+    ['a NUL byte', 'x-ndjson', '/messages?atomic=false', '"a"\n"b\0"'],
+    ['line 1: is not JSON', 'x-ndjson', '/messages', '"a"\r"b"\r'],
     ['application/x-ndjson', 'json', '/messages', '[{"message":"a"}]'],
-    ['JSON array', 'x-ndjson', '/messages', '["a","b"]'],
+    ['must be a JSON object', 'x-ndjson', '/messages', '["a","b"]'],
     ['JSON array', 'x-ndjson', '/messages?atomic=false', '[\n  "a",\n  "b"\n]\n'],
     ['nested deeper', 'json', '/members', '['.repeat(60_000)],
   ])('the error says "%s" for %s at %s', async (cause, type, path, body) => {
