@@ -20,7 +20,7 @@ import { AbortedError, isRefusal, RefusedError, RlogError } from '#client/errors
 import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import type { Context } from './command';
 import type { Batches } from './input/batches';
-import { InputError } from './input/lines';
+import { InputError } from './input/input-error';
 import { EXIT, exitCodeOf, lineOf, messageOf } from './outcome';
 import { entryCount, inOneLine } from './output';
 import { Waits } from './waits';

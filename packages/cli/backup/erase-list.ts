@@ -12,8 +12,9 @@ import { HEADERS_BYTES_MAX, HEADERS_MAX, headersFault } from '#protocol/stream';
 import type { Replacement } from '#storage/backup/erasure';
 import { bytesFrom, sourceName } from '../files/source';
 import type { Host } from '../host';
+import { InputError } from '../input/input-error';
 import { jsonValuesIn } from '../input/json-values';
-import { InputError, type Line } from '../input/lines';
+import type { Line } from '../input/lines';
 
 /** The size limit of the list, which is held in memory. It allows about a million lines without masks. */
 const LIST_MIB_MAX = 64;

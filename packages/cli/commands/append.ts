@@ -7,13 +7,15 @@ import type { AppendOptions } from '#client/append/pending-append';
 import { copyOf, isRefusal, RlogError } from '#client/errors';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
+import { decoderFor } from '#process/text-decoder';
 import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
 import { type EntryFields, FIELD_OPTIONS, fieldsIn, fieldsOfLine } from '../entry-options';
 import { bytesFrom } from '../files/source';
 import { checkEncoding } from '../input/argument';
-import { type Batches, mapBatches } from '../input/batches';
+import { mapBatches } from '../input/batches';
 import type { Bytes } from '../input/encoding';
-import { InputError, type Line, linesIn } from '../input/lines';
+import { InputError } from '../input/input-error';
+import { type Line, linesIn } from '../input/lines';
 import { PendingUnit } from '../input/pending-unit';
 import { EXIT, exitCodeOf, lineOf, WrongUse } from '../outcome';
 import { type InputEntry, type InputUnit, produce, withoutLine } from '../produce';
@@ -26,12 +28,6 @@ const ONE_MESSAGE = 'one message at most: put it in quotes';
  * from a read and still be committed later, so an immediate check could mislead.
  */
 const WAIT_AND_CHECK = 'wait until the log commits again, then check';
-
-const UTF_16_MARK = /^(?:\xff\xfe|\xfe\xff)/;
-/** Matches the first line of a pretty-printed JSON object or array. */
-const INDENTED_JSON = /^\s*(?:\[|\{|\[\s*\{)\s*$/;
-const SPLITS_JSON =
-  'The input looks like indented JSON, but each line becomes an entry. rlog import --raw stores one entry per event.';
 
 const PROGRAM = defineProgram({
   does: 'Appends a message, or each line of standard input.',
@@ -69,7 +65,7 @@ export const APPEND = defineCommand(PROGRAM, async ({ values, operands, rest }, 
     throw new WrongUse('--expect is for one message, or for --bulk');
   if (message !== undefined && isBulk) throw new WrongUse('--bulk reads its messages from standard input');
   const fields = fieldsIn(values);
-  checkEncoding([message, id, fields.type, ...Object.values(fields.headers ?? {})], context.host.environment);
+  checkEncoding([message, id, fields.type, ...Object.values(fields.headers ?? {})]);
   if (message !== undefined) return appendOne(message, id, { ...options, ...fields }, context);
   return isBulk ? appendAtomically(fields, options, context) : appendLines(fields, options, context);
 });
@@ -140,8 +136,7 @@ function asStored(ids: readonly string[]): (error: unknown) => never {
 async function appendAtomically(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
   const { host, log, output } = context;
   const unit = new PendingUnit();
-  for await (const lines of messagesIn(bytesFrom('-', host), context))
-    for (const line of lines) unit.add(entryOf(line, fields));
+  for await (const lines of linesIn(bytesFrom('-', host))) for (const line of lines) unit.add(entryOf(line, fields));
   const messages = unit.take().flat().map(withoutLine);
   if (messages.length === 0) throw new WrongUse('standard input is empty');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options)).catch((error: unknown) => {
@@ -168,28 +163,21 @@ async function appendAtomically(fields: EntryFields, options: AppendOptions, con
 /** Appends each line of standard input as an entry of its own, in order, and stops at the first failure. */
 async function appendLines(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
   // The first bytes of the input show whether it is UTF-16, which changes the advice on how to resume.
-  let start = '';
+  let start = Buffer.alloc(0);
   async function* input(): Bytes {
     for await (const chunk of bytesFrom('-', context.host)) {
-      if (start.length < 2) start += String.fromCharCode(...chunk.subarray(0, 2));
+      if (start.length < 2) start = Buffer.concat([start, chunk.subarray(0, 2)]);
       yield chunk;
     }
   }
-  const units = mapBatches(messagesIn(input(), context), (line): InputUnit => [entryOf(line, fields)]);
+  const units = mapBatches(linesIn(input()), (line): InputUnit => [entryOf(line, fields)]);
   const { code } = await produce(units, context, {
     options,
     onStored: (receipts) => report(receipts, context),
-    advice: (line, error) => adviceFor(line, error, { fields, args: context.args, isUtf16: UTF_16_MARK.test(start) }),
+    advice: (line, error) =>
+      adviceFor(line, error, { fields, args: context.args, isUtf16: decoderFor(start).encoding !== 'utf-8' }),
   });
   return code;
-}
-
-/** Splits the input into lines, and warns if it looks like pretty-printed JSON. */
-function messagesIn(input: Bytes, { host }: Context): Batches<Line> {
-  return mapBatches(linesIn(input), (line) => {
-    if (line.line === 1 && INDENTED_JSON.test(line.text)) host.printToStderr(SPLITS_JSON);
-    return line;
-  });
 }
 
 function entryOf({ line, text }: Line, fields: EntryFields): InputEntry {

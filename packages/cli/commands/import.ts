@@ -14,7 +14,7 @@ import type { Bytes } from '../input/encoding';
 import { eventTextsIn } from '../input/event-texts';
 import { type Changes, type ExportedEntry, exportedEntryIn } from '../input/exported-entry';
 import { type ImportRun, importAdvice } from '../input/import-advice';
-import { IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input/import-options';
+import { arraysIn, IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input/import-options';
 import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
 import { type Mapping, RawEvents } from '../input/raw-event';
@@ -39,7 +39,7 @@ interface LeftOut {
 
 export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [path = '-'] }, context) => {
   const mapping = mappingIn(values);
-  checkEncoding([values['--type'], values['--id-prefix']], context.host.environment);
+  checkEncoding([values['--type'], values['--id-prefix']]);
   // Without `--id-field`, the id of another system's event is a hash of the input.
   const rawIds = mapping?.paths.id === undefined ? 'hash' : 'field';
   const run: ImportRun = {
@@ -116,7 +116,7 @@ function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
 
 function eventsIn(input: Bytes, mapping: Mapping, values: ImportValues, { host }: Context): Batches<InputUnit> {
   const events = new RawEvents(mapping, streamsBy(values, host));
-  const texts = eventTextsIn(input, { keepArrays: values['--keep-arrays'], warn: (text) => host.printToStderr(text) });
+  const texts = eventTextsIn(input, arraysIn(values));
   return mapBatches(texts, (text): InputUnit => [events.entryOf(text)]);
 }
 

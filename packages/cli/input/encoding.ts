@@ -1,17 +1,23 @@
 /**
- * Converts input to UTF-8 according to its byte order mark. PowerShell's `>` writes UTF-16 with such a mark.
+ * Converts input to UTF-8 according to its byte order mark.
+ *
+ * UTF-8 passes unchanged. lines.ts decodes it line by line, so that an error can name its line.
  */
-import { StringDecoder } from 'node:string_decoder';
+import type { TextDecoder } from 'node:util';
+import { decoderFor, ENCODING_ADVICE } from '#process/text-decoder';
+import { InputError } from './input-error';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
-/**
- * A byte that is invalid in UTF-8. It replaces invalid UTF-16, so that the later decoding refuses the line
- * that holds it.
- */
-const INVALID = Buffer.from([0xff]);
+const UTF8_MARK = Buffer.from('\ufeff');
+/** Every byte order mark begins with this byte or a higher one. */
+const MARK_START_MIN = 0xef;
 
-/** Yields the input as UTF-8 without a byte order mark. Invalid input stays invalid. */
+/**
+ * Yields the input as UTF-8 without a byte order mark.
+ * @throws InputError if the input is invalid UTF-16, or if its first chunk has a NUL, as binary files and
+ * UTF-16 without a mark do
+ */
 export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
   let convert: Converter | null = null;
   let start = Buffer.alloc(0);
@@ -21,45 +27,35 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
       continue;
     }
     start = Buffer.concat([start, chunk]);
-    const hex = start.toString('hex', 0, 3);
-    // The bytes so far may be the start of a mark, so the decision needs more input.
-    if (MARKS.some(({ mark }) => mark.length > hex.length && mark.startsWith(hex))) continue;
-    const { mark, converter } = MARKS.find((each) => hex.startsWith(each.mark)) ?? { mark: '', converter: fromUtf8 };
-    convert = converter();
-    const markBytes = mark.length / 2;
-    yield convert(start.subarray(markBytes));
+    // A pipe can deliver a mark in pieces.
+    if (start.length < UTF8_MARK.length && (start[0] ?? MARK_START_MIN) >= MARK_START_MIN) continue;
+    convert = converterFor(decoderFor(start));
+    yield withoutNul(convert(UTF8_MARK.equals(start.subarray(0, 3)) ? start.subarray(3) : start));
   }
-  yield convert === null ? start : convert(null);
+  yield convert === null ? converterFor(decoderFor(start))(start, true) : convert(Buffer.alloc(0), true);
 }
 
-/** Converts the next chunk to UTF-8. It is called with null at the end of the input. */
-type Converter = (chunk: Uint8Array | null) => Uint8Array;
+type Converter = (chunk: Uint8Array, isLast?: boolean) => Uint8Array;
 
-/** The byte order marks of UTF-8, UTF-16LE and UTF-16BE, in hex. */
-const MARKS = [
-  { mark: 'efbbbf', converter: fromUtf8 },
-  { mark: 'fffe', converter: () => fromUtf16((units) => units) },
-  { mark: 'feff', converter: () => fromUtf16((units) => units.swap16()) },
-];
-
-function fromUtf8(): Converter {
-  return (chunk) => chunk ?? Buffer.alloc(0);
-}
-
-function fromUtf16(toLittleEndian: (units: Buffer) => Buffer): Converter {
-  const decoder = new StringDecoder('utf16le');
-  // The first byte of a code unit that the end of a chunk has split.
-  let odd = Buffer.alloc(0);
-  return (chunk) => {
-    if (chunk === null) {
-      const endsMidCharacter = odd.length + decoder.end().length > 0;
-      return endsMidCharacter ? INVALID : Buffer.alloc(0);
+function converterFor(decoder: TextDecoder): Converter {
+  if (decoder.encoding === 'utf-8') return (chunk) => chunk;
+  let line = 1;
+  return (chunk, isLast = false) => {
+    try {
+      const text = decoder.decode(chunk, { stream: !isLast });
+      line += text.split('\n').length - 1;
+      return Buffer.from(text);
+    } catch {
+      // The decoder refuses a chunk as a whole, so only the first line that is not delivered is known.
+      throw new InputError(line, 'or a later line is not valid UTF-16, which the byte order mark announces');
     }
-    const bytes = Buffer.concat([odd, chunk]);
-    odd = bytes.subarray(bytes.length - (bytes.length % 2));
-    const text = decoder.write(toLittleEndian(bytes.subarray(0, bytes.length - odd.length)));
-    // The pattern matches only unpaired surrogates. Each is replaced by `INVALID`.
-    const validParts = text.split(/\p{Surrogate}/u);
-    return Buffer.concat(validParts.flatMap((part) => [INVALID, Buffer.from(part)]).slice(1));
   };
+}
+
+function withoutNul(first: Uint8Array): Uint8Array {
+  const at = first.indexOf(0);
+  if (at < 0) return first;
+  const line = Buffer.from(first.subarray(0, at)).toString().split('\n').length;
+  // The error's own line is the one at which to resume, and nothing is stored yet.
+  throw new InputError(1, `begins an input that is not plain text, with a NUL on line ${line}: ${ENCODING_ADVICE}`);
 }

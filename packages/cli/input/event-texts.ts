@@ -1,18 +1,21 @@
 /**
  * Splits the input of `rlog import --raw`, which is another system's file, into the texts of its events.
  *
- * As long as each line holds one JSON value, the whole line is the event, including its white space. From the
- * first line that does not, the input is split in the same way as an export (json-values.ts).
+ * As long as each line holds one event, the whole line is its text, including the white space. From the first
+ * line that does not, the input is split in the same way as an export (json-values.ts).
  *
  * A top-level array is either a *list*, whose elements are the events, or a *row* such as `["tag",1,{}]`,
- * which is one event. Arrays count as rows if an earlier line was an event. They also count as rows if the
- * input has several top-level values, and begins with an array that holds a value other than an object. The
- * user gets a warning if the input could be meant either way.
+ * which is one event. An array that is the whole input is a list. Beside other top-level values, an array is
+ * refused unless an option says which it is.
+ *
+ * An event's id is a hash of these texts (raw-event.ts). If an input were split differently after an upgrade,
+ * a repeated import would store it twice.
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
-import { Splitter } from './json-values';
-import { InputError, LINE_FEED, type Line, PendingText } from './lines';
+import { InputError } from './input-error';
+import { beginsArray, Splitter } from './json-values';
+import { LINE_FEED, type Line, PendingText } from './lines';
 import { EVENT_MIB_MAX, type EventText, textFault } from './raw-event';
 
 /**
@@ -21,82 +24,68 @@ import { EVENT_MIB_MAX, type EventText, textFault } from './raw-event';
  */
 const HELD_BYTES_MAX = EVENT_MIB_MAX * 2 ** 20;
 
-interface Framing {
-  /** Every top-level array is one event. */
-  readonly keepArrays: boolean;
-  readonly warn: (text: string) => void;
-}
+const AMBIGUOUS =
+  'makes the input ambiguous, because it has an array beside other top-level values: add --keep-arrays if each such array is one event, or --split-arrays if its elements are the events';
+
+/** What the user has declared top-level arrays to be, or null if no option says it. */
+export type Arrays = 'rows' | 'lists' | null;
 
 /**
  * Yields the text of each event, and skips blank lines.
  * @throws InputError
  */
-export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing): Batches<EventText> {
+export async function* eventTextsIn(input: Bytes, arrays: Arrays): Batches<EventText> {
   const chunks = asUtf8(input);
-  const reader = new Reader(chunks);
-  const start = keepArrays ? 'rows' : await startOf(reader);
-  // Input that begins with rows needs no warning.
-  let mayWarn = start !== 'rows';
-  const warnOnce = (text: string): void => {
-    if (mayWarn) warn(text);
-    mayWarn = false;
-  };
-  function* withArrayWarning(events: Iterable<EventText>): Generator<EventText> {
-    for (const event of events) {
-      if (start === 'no-array' && reader.hasLineEvents && /^\s*\[\s*\{/.test(event.text))
-        warnOnce(`The array on line ${event.line} is stored as one event, like the lines before it.`);
-      yield event;
-    }
-  }
+  const reader = new Reader(chunks, arrays === 'rows');
   try {
-    while (start !== 'list') {
-      yield withArrayWarning(reader.takeLines());
-      if (!reader.isByLines || reader.isEnded) break;
+    while (reader.isByLines && !reader.isEnded) {
       await reader.readMore();
+      yield reader.takeLines();
     }
-    const arraysAreRows = start === 'rows' || reader.hasLineEvents;
-    const splitter = new Splitter(arraysAreRows, reader.line);
-    do {
-      yield withArrayWarning(splitter.split(reader.take(reader.held.length)));
-      if (splitter.hasList && splitter.topValues > 1)
-        warnOnce(
-          'The input has several values, and each element of an array is one event. --keep-arrays stores each array whole.',
-        );
-    } while (await reader.readMore());
-    yield splitter.end();
+    if (arrays === null) await checkFirstArray(reader);
+    const splitter = new Splitter(arrays === 'rows', reader.line);
+    const checked = (values: Iterable<Line>): Iterable<Line> =>
+      arrays === null ? unambiguous(values, splitter, reader) : values;
+    do yield checked(splitter.split(reader.take(reader.held.length)));
+    while (await reader.readMore());
+    yield checked(splitter.end());
+    if (arrays === null) checkAlone(splitter, reader);
   } finally {
     await chunks.return(undefined);
   }
 }
 
 /**
- * Decides whether the input begins with a list, with rows, or with something other than an array. The bytes
- * stay in the reader. The function reads no further than it needs to, so that a list of objects is stored
- * while it arrives.
+ * If the reader is at an array, reads on until the input ends or the array is too long to be a row. Otherwise
+ * the elements of a row would be stored before the next row shows the ambiguity. The bytes stay in the reader.
+ * @throws InputError
  */
-async function startOf(reader: Reader): Promise<'list' | 'rows' | 'no-array'> {
-  const probe = new Splitter();
+async function checkFirstArray(reader: Reader): Promise<void> {
+  const probe = new Splitter(false, reader.line);
   let size = 0;
-  let hasObjects = false;
-  let hasOthers = false;
-  // An array of objects is a list. An array with other values is a row only if a second top-level value
-  // follows.
-  const isUndecided = (): boolean => (hasOthers ? probe.topValues < 2 : !hasObjects);
-  try {
-    while (size <= HELD_BYTES_MAX && isUndecided() && (await reader.readMore())) {
-      for (const { text } of probe.split(reader.held.subarray(size))) {
-        if (!probe.hasList) return 'no-array';
-        if (text.startsWith('{')) hasObjects = true;
-        else hasOthers = true;
-      }
-      size = reader.held.length;
-    }
-  } catch (error) {
-    // The real split meets the same error, and throws it after it has yielded the events before it.
-    if (!(error instanceof InputError)) throw error;
+  do {
+    for (const _ of unambiguous(probe.split(reader.held.subarray(size)), probe, reader)) if (!probe.hasList) return;
+    size = reader.held.length;
+  } while (size <= HELD_BYTES_MAX && (await reader.readMore()));
+  if (reader.isEnded) Array.from(unambiguous(probe.end(), probe, reader));
+  checkAlone(probe, reader);
+}
+
+function* unambiguous(values: Iterable<Line>, splitter: Splitter, reader: Reader): Generator<Line> {
+  for (const value of values) {
+    checkAlone(splitter, reader, value);
+    yield value;
   }
-  if (!probe.hasList) return 'no-array';
-  return hasOthers && probe.topValues > 1 ? 'rows' : 'list';
+}
+
+/**
+ * Throws an `InputError` if the input so far has a list and another top-level value.
+ * @param last the value that was just split off. If it is not JSON, no option would help, so that is reported.
+ */
+function checkAlone({ hasList, topValues, topLine }: Splitter, { hasLineEvents }: Reader, last?: Line): void {
+  if (!hasList || (topValues === 1 && !hasLineEvents)) return;
+  const fault = last === undefined ? null : textFault(last.text);
+  throw last === undefined || fault === null ? new InputError(topLine, AMBIGUOUS) : new InputError(last.line, fault);
 }
 
 /** Holds the bytes that have arrived and are not split yet. */
@@ -105,13 +94,16 @@ class Reader {
   /** The line on which `held` begins. */
   line = 1;
   isEnded = false;
-  /** Whether each line so far was blank or held one JSON value. */
+  /** Whether each line so far was blank or held one event. */
   isByLines = true;
   /** Whether some line has been taken as an event. */
   hasLineEvents = false;
   private readonly pending = new PendingText(Number.POSITIVE_INFINITY);
 
-  constructor(private readonly chunks: AsyncIterator<Uint8Array>) {}
+  constructor(
+    private readonly chunks: AsyncIterator<Uint8Array>,
+    private readonly keepArrays: boolean,
+  ) {}
 
   /** Adds the next chunk to `held`. Resolves with false if the input has ended. */
   async readMore(): Promise<boolean> {
@@ -128,14 +120,14 @@ class Reader {
   }
 
   /**
-   * Takes and yields the complete lines in `held`, up to the first line that is not one JSON value.
+   * Takes and yields the complete lines in `held`, up to the first line that is not one event.
    * @throws InputError
    */
   *takeLines(): Generator<EventText> {
     while (this.held.length > 0) {
       const feed = this.held.indexOf(LINE_FEED);
       const end = feed < 0 ? this.held.length : feed;
-      this.isByLines = end <= HELD_BYTES_MAX;
+      this.isByLines = end <= HELD_BYTES_MAX && (this.keepArrays || !beginsArray(this.held, end));
       if (!this.isByLines || (feed < 0 && !this.isEnded)) return;
       const { line, text } = this.decoded(end);
       const isBlank = !/[^ \t\r]/.test(text);

@@ -3,8 +3,9 @@ import { JsonLimitError, jsonFault, parseBoundedJson } from '#protocol/bounded-j
 import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
 import { streamNameFault } from '#protocol/stream';
 import type { InputEntry } from '../produce';
+import { InputError, type Remedy } from './input-error';
 import { kindOf, quoted } from './json-members';
-import { InputError, type Line, type Remedy } from './lines';
+import type { Line } from './lines';
 import { duplicateIn, type Fields, isOrdinal, partialStampIn, unknownIn } from './lost-members';
 import { likelyOptions } from './raw-event';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';

@@ -2,7 +2,7 @@
 import { isRefusal, type RlogError } from '#client/errors';
 import type { InputUnit } from '../produce';
 import { rerunAdvice } from '../rerun';
-import { InputError, type Remedy } from './lines';
+import { InputError, type Remedy } from './input-error';
 import { requestBytes } from './pending-unit';
 
 export interface ImportRun {

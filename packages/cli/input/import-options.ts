@@ -5,6 +5,7 @@ import { idFault } from '#protocol/entry';
 import { CONCERN, given } from '../command';
 import { FIELD_OPTIONS } from '../entry-options';
 import { WrongUse } from '../outcome';
+import type { Arrays } from './event-texts';
 import { EXPORT_FLAGS } from './import-advice';
 import { HASHED_ID_LENGTH, type Mapping } from './raw-event';
 import { STREAM_OPTIONS } from './stream-names';
@@ -19,6 +20,7 @@ export const IMPORT_PROGRAM = defineProgram({
     '--w': CONCERN['--w'],
     '--raw': flag('store each array element or line as a message, byte for byte;\nthe three -field options imply it'),
     '--keep-arrays': flag('with --raw: store each top-level array as one event, not as a list of events'),
+    '--split-arrays': flag('with --raw: store the elements of each top-level array, also beside other values'),
     '--stream-field': selector('FIELD', "take each event's stream from this field", textField(null)),
     '--type-field': selector('FIELD', "take each event's type from this field", textField(null)),
     '--id-field': selector('FIELD', "take each event's unique id from this field", textField(null)),
@@ -44,7 +46,8 @@ In an export, each entry needs the strings "id" and "message". Stream, version, 
 kept, and atomic appends ("part") stay atomic. Seqs and timestamps are new.
 
 With --raw, a FIELD is a name or a dotted path, and holds a string or a number. Without --id-field,
-an event's id is a hash of the input up to that event.
+an event's id is a hash of the input up to that event. An input with an array beside other top-level
+values needs --keep-arrays or --split-arrays.
 
 The import stops at the first entry that is bad or cannot be stored unchanged. Entries are
 deduplicated by id, so running an interrupted import again completes it.
@@ -67,7 +70,9 @@ export function mappingIn(values: ImportValues): Mapping | null {
   const fixed = given({ stream: values['--stream'], type: values['--type'] });
   const idPrefix = values['--id-prefix'] ?? '';
   if (!values['--raw'] && Object.keys(paths).length === 0) {
-    const rawOnly = (['--stream', '--type', '--id-prefix', '--keep-arrays'] as const).find((name) => values[name]);
+    const rawOnly = (['--stream', '--type', '--id-prefix', '--keep-arrays', '--split-arrays'] as const).find(
+      (name) => values[name],
+    );
     if (rawOnly !== undefined) throw new WrongUse(`${rawOnly} needs --raw: an export keeps its own fields`);
     return null;
   }
@@ -84,4 +89,14 @@ export function mappingIn(values: ImportValues): Mapping | null {
   const fault = idFault(sampleId);
   if (fault !== null) throw new WrongUse(`an id with this --id-prefix ${fault}`);
   return { paths, fixed, idPrefix };
+}
+
+/**
+ * Returns what the options declare top-level arrays to be.
+ * @throws WrongUse
+ */
+export function arraysIn({ '--keep-arrays': keeps, '--split-arrays': splits }: ImportValues): Arrays {
+  if (keeps && splits) throw new WrongUse('--keep-arrays and --split-arrays exclude each other');
+  if (keeps) return 'rows';
+  return splits ? 'lists' : null;
 }

@@ -7,7 +7,8 @@
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
-import { InputError, LINE_FEED, type Line, PendingText } from './lines';
+import { InputError } from './input-error';
+import { LINE_FEED, type Line, PendingText } from './lines';
 
 /**
  * The limit on the size of one value. The largest message, 2.5 MiB, takes 15 MiB if every character is
@@ -38,6 +39,13 @@ export async function* jsonValuesIn(input: Bytes): Batches<Line> {
   yield splitter.end();
 }
 
+/** Returns whether the first byte before `end` that is not blank opens an array. */
+export function beginsArray(bytes: Uint8Array, end: number): boolean {
+  let at = 0;
+  while (at < end && BLANK[bytes[at] as number] === 1) at += 1;
+  return bytes[at] === OPEN_ARRAY;
+}
+
 /**
  * Skips the ordinary bytes inside a string. Returns the position of the next byte that can change the
  * splitter's state, or the chunk's last position.
@@ -64,6 +72,8 @@ function skipText(chunk: Uint8Array, from: number): number {
 export class Splitter {
   /** The number of top-level values that have begun. A list counts as one value. */
   topValues = 0;
+  /** The line on which the last top-level value began. */
+  topLine = 0;
   /** Whether a list has begun. */
   hasList = false;
   private readonly pending = new PendingText(VALUE_MIB_MAX);
@@ -122,7 +132,10 @@ export class Splitter {
   /** Processes a byte between two values, and returns whether the byte begins a value. */
   private beginsValue(byte: number): boolean {
     if (BLANK[byte] === 1 || byte === COMMA) return false;
-    if (!this.isInList) this.topValues += 1;
+    if (!this.isInList) {
+      this.topValues += 1;
+      this.topLine = this.line;
+    }
     if (!this.keepArrays && byte === (this.isInList ? CLOSE_ARRAY : OPEN_ARRAY)) this.isInList = !this.isInList;
     else this.isInValue = true;
     this.hasList ||= this.isInList;

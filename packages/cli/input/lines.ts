@@ -1,12 +1,12 @@
 /**
- * Splits a file or standard input into lines, and defines the error for bad input.
+ * Splits a file or standard input into lines.
  *
  * `node:readline` is not used, for two reasons. From Node 24 on it also ends a line at U+2028 and U+2029,
  * which a message may contain. It also replaces invalid UTF-8 instead of refusing it.
  */
-import { RlogError } from '#client/errors';
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
+import { InputError } from './input-error';
 
 export const LINE_FEED = 0x0a;
 /** The limit on the size of a line. It is above the highest MAX_MESSAGE_BYTES, which is 2.5 MiB. */
@@ -16,24 +16,6 @@ export interface Line {
   /** The number of the line on which the text begins, counted from 1. */
   readonly line: number;
   readonly text: string;
-}
-
-/** A suggestion to run the same command again with further options, with which it accepts the input. */
-export interface Remedy {
-  /** The start of the advice. Words such as ", run: COMMAND" follow it. */
-  readonly lead: string;
-  readonly options: readonly string[];
-}
-
-/** A fault in the input. `fault` continues the sentence "line N …". */
-export class InputError extends RlogError {
-  constructor(
-    readonly line: number,
-    fault: string,
-    readonly remedy?: Remedy,
-  ) {
-    super(`line ${line} ${fault}`, false);
-  }
 }
 
 /**
@@ -66,31 +48,6 @@ function* linesEndingIn(chunk: Uint8Array, pending: PendingText): Generator<Line
  * concatenated files have one.
  */
 const decoder = new TextDecoder('utf-8', { fatal: true });
-/**
- * Matches ASCII text in UTF-16 or UTF-32. The decoder would accept such text as UTF-8 with NULs between the
- * characters.
- */
-const ASCII_IN_UTF16_OR_32 = /^\0{0,3}[^\0]\0{1,3}(?:[^\0]\0|$)/;
-/**
- * Matches four Latin, Greek, Cyrillic, Hebrew or Arabic characters in UTF-16. PowerShell's `>>` can append
- * such text to any file, so it may begin at any line.
- */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: these are the high bytes of the characters
-const UTF16_LETTERS = /^[\0\x03-\x06]?(?:[^\0-\x06][\0\x03-\x06]){4}/;
-const GZIP = '\x1f\x8b';
-const SPACE = 0x20;
-
-/** Throws an `InputError` if the line's first bytes look like gzip, UTF-16 or UTF-32. */
-function checkStart(bytes: Uint8Array, line: number): void {
-  // After line 1, only `GZIP` and `UTF16_LETTERS` are tested. Both need a control byte among the first two
-  // bytes, so an ordinary line can skip the tests.
-  const startsPrintable = (bytes[0] ?? 0) >= SPACE && (bytes[1] ?? 0) >= SPACE;
-  if (line > 1 && startsPrintable) return;
-  const start = String.fromCharCode(...bytes.subarray(0, 16));
-  if (start.startsWith(GZIP)) throw new InputError(line, 'is compressed: pipe the input through gunzip');
-  if (UTF16_LETTERS.test(start) || (line === 1 && ASCII_IN_UTF16_OR_32.test(start)))
-    throw new InputError(line, 'looks like UTF-16 without a byte order mark, or UTF-32: convert the input to UTF-8');
-}
 
 /** Collects the bytes of one line or JSON value across chunks. */
 export class PendingText {
@@ -121,7 +78,6 @@ export class PendingText {
     const bytes = this.parts.length === 1 ? (this.parts[0] as Uint8Array) : Buffer.concat(this.parts);
     this.parts = [];
     this.size = 0;
-    checkStart(bytes, line);
     try {
       const text = decoder.decode(bytes);
       return { line, text: text.endsWith('\r') ? text.slice(0, -1) : text };

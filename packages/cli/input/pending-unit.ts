@@ -7,7 +7,7 @@ import { getHeapStatistics } from 'node:v8';
 import { contentLength, hasPosition } from '#protocol/entry';
 import { sizeOf } from '../output';
 import type { InputEntry, InputUnit } from '../produce';
-import { InputError } from './lines';
+import { InputError } from './input-error';
 
 /**
  * The most entries that a master accepts in one unit. It accepts one more if an entry stores a consumer's

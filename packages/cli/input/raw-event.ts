@@ -15,8 +15,9 @@ import { jsonFault } from '#protocol/bounded-json';
 import { idFault } from '#protocol/entry';
 import { streamNameFault } from '#protocol/stream';
 import type { InputEntry } from '../produce';
+import { InputError, type Remedy } from './input-error';
 import { kindOf, type Member, membersOf, quoted, scalarIn, valuesAt } from './json-members';
-import { InputError, type Line, type Remedy } from './lines';
+import type { Line } from './lines';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
 /**

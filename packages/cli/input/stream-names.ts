@@ -8,7 +8,7 @@ import { settingField } from '#process/settings';
 import { streamNameFault } from '#protocol/stream';
 import { SEPARATOR } from '../entry-options';
 import { inOneLine } from '../output';
-import type { Remedy } from './lines';
+import type { Remedy } from './input-error';
 
 /** The stream name that marks an entry as skipped. No real stream has this name. */
 export const SKIPPED = '';

@@ -8,7 +8,7 @@
 import type { InputEntry, InputUnit } from '../produce';
 import type { Batches } from './batches';
 import type { ExportedEntry } from './exported-entry';
-import { InputError, type Remedy } from './lines';
+import { InputError, type Remedy } from './input-error';
 import { PendingUnit } from './pending-unit';
 
 const REMEDY: Remedy = { lead: 'If it was filtered on purpose, as by export --stream', options: ['--allow-partial'] };

@@ -142,8 +142,9 @@ it.each([
 });
 
 it.each([
-  ['rlog append < /dev/zero', 'line 1 is too long'],
-  ['rlog import /dev/zero', 'line 1 is too long'],
+  ['rlog append < /dev/zero', 'a NUL on line 1'],
+  ['tr "\\0" x < /dev/zero 2>&- | rlog append', 'line 1 is too long'],
+  ['tr "\\0" x < /dev/zero 2>&- | rlog import', 'line 1 is too long'],
   ['ulimit -f 1; rlog --help > "$FILE"', 'cannot write to standard output'],
   ['rlog import http://ann:secret@log/file', 'ann:***@log'],
 ])('under a 256 MB heap, %s fails with one line', async (command, cause) => {

@@ -2,7 +2,6 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import { gzipSync } from 'node:zlib';
 import { serveMaster } from '#tests/support/http/master-service';
 import { runRlog } from '#tests/support/run-rlog';
 import {
@@ -120,7 +119,6 @@ describe.each([['append'], ['import', '--raw']].map((args) => [args]))('the advi
   }
 
   it.each([
-    ['gzip', gzipSync(TEXT), /through (gunzip);/],
     ['Windows-1252', Buffer.from(TEXT, 'latin1'), /with (iconv .*?);/],
     ...(args[0] === 'append'
       ? [['lines that end with CR', Buffer.from(TEXT.replaceAll('\n', '\r')), /with (tr .*?);/]]
@@ -143,7 +141,7 @@ describe.each([['append'], ['import', '--raw']].map((args) => [args]))('the advi
 
   it('asks for UTF-8 in place of UTF-16 without a byte order mark', async () => {
     const refused = await piped(Buffer.from(TEXT, 'utf16le'));
-    expect(refused).toMatchObject(refusal(/convert the input to UTF-8/));
+    expect(refused).toMatchObject(refusal(/a NUL on line 1: save it as UTF-8/));
     expect(await resumed(refused, Buffer.from(TEXT))).toMatchObject({ code: 0 });
     expect(await messages()).toEqual(['"a"', '"é"']);
   });

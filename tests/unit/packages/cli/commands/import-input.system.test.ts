@@ -95,7 +95,7 @@ describe('foreign events', () => {
     ['an indented array', ARRAY, EVENTS],
     ['an array of other values', '[1.0 , "a]",[2],null\n,"b"]', ['1.0', '"a]"', '[2]', 'null', '"b"']],
     ['indented objects', `${EVENTS[0]}\n${EVENTS[0]}\n`, [EVENTS[0], EVENTS[0]]],
-    ['lines', '\ufeff\r\n {"a":1} \r\n\r\n[1, 2]\r\n{"a":1}', [' {"a":1} ', '[1, 2]', '{"a":1}']],
+    ['lines', '\ufeff\r\n {"a":1} \r\n\r\n12\r\n{"a":1}', [' {"a":1} ', '12', '{"a":1}']],
     ['entries with an object as message', '{"id":"a","message":{"b":1}}', ['{"id":"a","message":{"b":1}}']],
   ])('in %s are stored by the advice, once', async (_, content, expected) => {
     const refused = await imported(content);
@@ -106,26 +106,38 @@ describe('foreign events', () => {
   const ROWS = ['["tag",1,{}]', '["tag",2,{"a":[]}]', '[{},"tag",3]'];
 
   it.each([
-    ['lines', `${ROWS.join('\r\n')}\r\n`, '', ROWS],
-    ['lines that begin with an object', `${ROWS[2]}\n${ROWS[0]}`, '', [ROWS[2], ROWS[0]]],
-    ['one line', ROWS.join(''), '', ROWS],
-    ['indented text', '[\n 1\n]\n[\n 2\n]\n', '', ['[\n 1\n]', '[\n 2\n]']],
     ['a list', `[${ROWS.join(',\n')}]`, '', ROWS],
     ['a file of one row, on request', ROWS[0], '--keep-arrays', [ROWS[0]]],
-    ['lines of objects, on request', '[{},{}]\n[{}]', '--keep-arrays', ['[{},{}]', '[{}]']],
   ])('that are arrays stay whole in %s', async (_, content, options, expected) => {
     expect(await imported(content, `--raw ${options}`)).toMatchObject({ code: 0, complaints: '' });
     expect(await messages()).toEqual(expected);
   });
 
+  describe.each([
+    ['["a",1]\r\n["b",2]\r\n', 2, [], ['["a",1]', '["b",2]'], ['"a"', '1', '"b"', '2']],
+    ['[1][2]', 1, [], ['[1]', '[2]'], ['1', '2']],
+    ['[{},{}]\n\n[\n{}\n]', 3, [], ['[{},{}]', '[\n{}\n]'], ['{}', '{}', '{}']],
+    ['[1]\n[]', 2, [], ['[1]', '[]'], ['1']],
+    ['[1]\n2', 2, [], ['[1]', '2'], ['1', '2']],
+    [' {} \n[1,2]\n', 2, [' {} '], [' {} ', '[1,2]'], [' {} ', '1', '2']],
+    ['{\n}\n[]', 3, ['{\n}'], ['{\n}', '[]'], ['{\n}']],
+  ])('in %j are ambiguous', (content, line, before, rows, elements) => {
+    it.each([
+      ['--keep-arrays', rows],
+      ['--split-arrays', elements],
+    ])('until %s decides, and are then stored once', async (option, expected) => {
+      expect(await imported(content, '--raw')).toMatchObject(refusal(`line ${line} .*ambiguous.*${option}`));
+      expect(await messages()).toEqual(before);
+      expect(await imported(content, `--raw ${option}`)).toMatchObject({ code: 0 });
+      expect(await messages()).toEqual(expected);
+    });
+  });
+
   it.each([
-    ['[{"a":1},{}]\n[{}]\n', '--keep-arrays stores each array whole', ['{"a":1}', '{}', '{}']],
-    ['{\n}\n[1,2]', '--keep-arrays stores each array whole', ['{\n}', '1', '2']],
-    ['{}\n[{},{}]\n[{}]', 'The array on line 2 is stored as one event', ['{}', '[{},{}]', '[{}]']],
-  ])('in %j could be meant otherwise, which one warning says', async (content, said, expected) => {
-    const { code, complaints } = await imported(content, '--raw');
-    expect([code, complaints.trim().split('\n')]).toEqual([0, [expect.stringContaining(said)]]);
-    expect(await messages()).toEqual(expected);
+    ['[1,2]\nthe end', 'line 2 is not JSON'],
+    ['["a",1\n["b",2]\n', 'the input is truncated'],
+  ])('in %j are not stored, because "%s"', async (content, cause) => {
+    expect(await imported(content, '--raw')).toMatchObject(refusal(new RegExp(`${cause}.*; 0 entries`, 's')));
   });
 
   it.each(['1,2,3\n', '"a","b"\n', '12:00 {"a":1}\n'])('are not made of the pieces of %j', async (content) => {
@@ -157,9 +169,9 @@ describe('foreign events', () => {
     expect(await imported('[{"t":"a"},{}]', '--type-field t')).toMatchObject(refusal(/line 1 \(event 2\) has no/));
   });
 
-  it('are stored while the array is still open, and once after an interrupt and a trim', async () => {
+  it('are stored while a declared list is still open, and once after an interrupt and a trim', async () => {
     const [input, interrupt, progress] = [new PassThrough(), new AbortController(), jest.fn()];
-    const running = rlog(['import', '--raw'], { input, progress, signal: interrupt.signal });
+    const running = rlog(['import', '--raw', '--split-arrays'], { input, progress, signal: interrupt.signal });
     input.write('[{},{},');
     await eventually('two are stored', () => expect(progress).toHaveBeenCalledWith('2 entries stored'));
     interrupt.abort();
@@ -170,6 +182,15 @@ describe('foreign events', () => {
       repeated: 2,
       last: 3,
     });
+  });
+
+  it('are stored while an array that is too long for one event is still open', async () => {
+    const [input, progress] = [new PassThrough(), jest.fn()];
+    const running = rlog(['import', '--raw'], { input, progress });
+    input.write(`[{},${' '.repeat(3 * 2 ** 20)}`);
+    await eventually('one is stored', () => expect(progress).toHaveBeenCalledWith('1 entry stored'));
+    input.end('{}]\n[{}]');
+    expect(await running).toMatchObject(refusal(/line 2 .*ambiguous.*2 entries were stored/));
   });
 
   it('are new in another stream, with another prefix, or after other events', async () => {
@@ -244,6 +265,8 @@ it.each([
   ['--rename-stream a=b --rename-stream a=c', 'renames "a" twice'],
   ['--raw --skip-stream a', 'needs --stream-field'],
   ['--keep-arrays', 'needs --raw'],
+  ['--split-arrays', 'needs --raw'],
+  ['--raw --keep-arrays --split-arrays', 'exclude each other'],
 ])('%s is wrong use', async (options, said) =>
   expect(await imported('{}', options)).toMatchObject({ code: 2, complaints: expect.stringContaining(said) }),
 );
@@ -308,12 +331,5 @@ describe('rlog append', () => {
     await log.append('first', { stream: 's', w: 'majority' });
     const refused = await rlog(['append', '--stream', 's', '--expect-version', '0'], { input: ['a'] });
     expect(await follow(refused)).toMatchObject({ code: 0, out: expect.stringContaining('first') });
-  });
-
-  it.each([[[]], [['--bulk']]])('%j warns that it splits indented JSON', async (options) => {
-    const { complaints } = await rlog(['append', ...options], { input: ['[', '  {}', ']'] });
-    expect(complaints).toContain('rlog import --raw');
-    expect(await rlog(['import', '--raw'], { input: ['[', '  {}', ']'] })).toMatchObject({ code: 0 });
-    expect((await messages()).slice(3)).toEqual(['{}']);
   });
 });

@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
 import { jsonValuesIn } from '#cli/input/json-values';
 import { linesIn } from '#cli/input/lines';
 
@@ -39,13 +40,9 @@ describe.each([1, 2, 3, 1_000])('in chunks of %i bytes', (size) => {
 
   test.each([
     ['Latin-1', Buffer.from('one\ntw\xf6\nthree', 'latin1'), ['1 one'], 'line 2 is not UTF-8'],
-    ['a lone surrogate', utf16('\ufeffone\n\ud800x\nthree'), ['1 one'], 'line 2 is not'],
-    ['truncated UTF-16', utf16('\ufeffone\ntwo').subarray(0, -1), ['1 one'], 'line 2 is not'],
-    ['unmarked UTF-16LE', utf16('a\nb\n'), [], 'line 1 looks like UTF-16'],
-    ['unmarked UTF-16BE', utf16('one\ntwo\n').swap16(), [], 'line 1 looks like UTF-16'],
-    ['unmarked Cyrillic UTF-16', utf16('привіт\n'), [], 'line 1 looks like UTF-16'],
-    ['UTF-16 after UTF-8', `one\n${utf16('three')}`, ['1 one'], 'line 2 looks like UTF-16'],
-    ['gzip', Buffer.from('1f8b08', 'hex'), [], 'gunzip'],
+    ['a lone surrogate', utf16('\ufeff\ud800x\ntwo'), [], 'line 1 or a later line is not valid UTF-16'],
+    ['truncated UTF-16', utf16('\ufeffone\ntwo').subarray(0, -1), ['1 one'], 'line 2 or a later line is not valid'],
+    ['unmarked UTF-16BE', utf16('one\ntwo\n').swap16(), [], 'a NUL on line 1'],
     ['CR line ends', 'a\rb\r', [], 'CR alone'],
   ])('%s is refused, not altered', async (_, input, before, cause) => {
     expect(await read(linesIn, input)).toEqual([...before, expect.stringContaining(cause)]);
@@ -65,6 +62,19 @@ describe.each([1, 2, 3, 1_000])('in chunks of %i bytes', (size) => {
   test.each(['{"a":"b', '{"a":"b"'])('the truncated line %s does not swallow the next one', async (line) => {
     const [first] = await read(jsonValuesIn, `${line}\n{"next":1}\n`);
     expect(first?.replace('\n{', '')).toBe(`1 ${line}`);
+  });
+});
+
+test.each([
+  ['unmarked UTF-16LE', utf16('привіт\n'), 2],
+  ['UTF-16 after UTF-8', Buffer.concat([Buffer.from('one\ntwo\n'), utf16('three')]), 3],
+  ['UTF-32 with its mark', Buffer.from('fffe000061000000', 'hex'), 1],
+  ['gzip', gzipSync('one\n'), 1],
+])('%s is refused for its NUL before any line is delivered', async (_, bytes, line) => {
+  const batches = linesIn(Readable.from([bytes]))[Symbol.asyncIterator]();
+  await expect(batches.next()).rejects.toMatchObject({
+    line: 1,
+    message: expect.stringContaining(`NUL on line ${line}`),
   });
 });
 
