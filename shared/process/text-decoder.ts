@@ -1,4 +1,7 @@
-/** Chooses the decoder for a text that a user has saved. PowerShell's `>` writes UTF-16 with a byte order mark. */
+/**
+ * Chooses the decoder for a text that a user has saved. PowerShell's `>` writes UTF-16 with a byte order
+ * mark.
+ */
 import { TextDecoder } from 'node:util';
 
 const LABELS: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };

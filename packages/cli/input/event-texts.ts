@@ -57,7 +57,8 @@ export async function* eventTextsIn(input: Bytes, arrays: Arrays): Batches<Event
 
 /**
  * If the reader is at an array, reads on until the input ends or the array is too long to be a row. Otherwise
- * the elements of a row would be stored before the next row shows the ambiguity. The bytes stay in the reader.
+ * the elements of a row would be stored before the next row shows the ambiguity. The bytes stay in the
+ * reader.
  * @throws InputError
  */
 async function checkFirstArray(reader: Reader): Promise<void> {
@@ -80,7 +81,8 @@ function* unambiguous(values: Iterable<Line>, splitter: Splitter, reader: Reader
 
 /**
  * Throws an `InputError` if the input so far has a list and another top-level value.
- * @param last the value that was just split off. If it is not JSON, no option would help, so that is reported.
+ * @param last the value that was just split off. If it is not JSON, the error reports that instead,
+ * because no option would help.
  */
 function checkAlone({ hasList, topValues, topLine }: Splitter, { hasLineEvents }: Reader, last?: Line): void {
   if (!hasList || (topValues === 1 && !hasLineEvents)) return;

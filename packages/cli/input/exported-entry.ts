@@ -7,7 +7,6 @@ import { InputError, type Remedy } from './input-error';
 import { kindOf, quoted } from './json-members';
 import type { Line } from './lines';
 import { duplicateIn, type Fields, isOrdinal, partialStampIn, unknownIn } from './lost-members';
-import { likelyOptions } from './raw-event';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
 /**
@@ -41,7 +40,8 @@ const DROP_POSITIONS: Remedy = {
   lead: 'Only rlog backup and rlog restore keep positions. To let the consumers start over',
   options: ['--drop-positions'],
 };
-const AS_EVENTS = 'To store each event whole, with the fields that --stream-field, --type-field and --id-field name';
+const AS_EVENTS =
+  'To store each top-level object or array element whole, as one message (see also --stream-field, --type-field and --id-field)';
 
 /**
  * Parses and validates one value of an export. Unless `renumber` is set, the exported version becomes an
@@ -53,9 +53,9 @@ const AS_EVENTS = 'To store each event whole, with the fields that --stream-fiel
 export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean): ExportedEntry {
   const { dropPositions, dropUnknown, renumber, streamOf } = changes;
   const { line, text } = value;
-  const suggestRaw = (lead = AS_EVENTS, json = text) =>
-    isFirst ? rawRemedy(lead, likelyOptions(json), text) : undefined;
+  const suggestRaw = (lead = AS_EVENTS): Remedy | undefined => (isFirst ? { lead, options: ['--raw'] } : undefined);
   const fields = objectIn(value, suggestRaw);
+  const duplicate = duplicateIn(text, fields);
   // jq and data frames write null for an absent field.
   for (const name in fields) if (fields[name] === null) fields[name] = undefined;
   const unknown = unknownIn(fields);
@@ -70,7 +70,6 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   if (mappedStream !== undefined) fields.stream = 'valid';
   const faults = faultsOf(fields);
   if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, suggestRaw());
-  const duplicate = duplicateIn(text, fields);
   if (duplicate !== null) throw new InputError(line, `has ${quoted([duplicate])} twice`, suggestRaw());
   if (unknown.length > 0 && !dropUnknown) {
     const remedy = suggestRaw(`Add --drop-unknown to omit them. ${AS_EVENTS}`) ?? DROP_UNKNOWN;
@@ -101,20 +100,6 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   return { entry: entry satisfies EveryField<InputEntry>, seq: isOrdinal(seq) ? seq : undefined, part, dropped };
 }
 
-/**
- * Returns the advice to use `--raw`. An object that holds a list of objects and none of the usual event
- * fields may be a wrapper such as `{"events": […]}`. `--raw` would store the wrapper as one entry, so the
- * advice is then to unwrap it.
- */
-function rawRemedy(lead: string, options: string[], text: string): Remedy {
-  // `options` holds only `--raw` if the object has none of the usual fields.
-  const mayBeWrapper = lead === AS_EVENTS && options.length === 1;
-  const list = mayBeWrapper ? /"([\w-]{1,80})"\s*:\s*\[\s*\{/.exec(text)?.[1] : undefined;
-  if (list === undefined) return { lead, options };
-  const unwrap = `If "${list}" holds the events, remove the text around that array and run the import again`;
-  return { lead: `${unwrap}. To store each whole object as one entry`, options };
-}
-
 function faultsOf(fields: Fields): string[] {
   const { id, stream, version, part } = fields;
   const faults = fieldFaults(fields).map(({ path, message }) => `"${path}" ${message}`);
@@ -129,17 +114,12 @@ function isPart(value: unknown): boolean {
   return Array.isArray(value) && value.length === 2 && value.every(isOrdinal) && value[0] <= value[1];
 }
 
-function objectIn({ text, line }: Line, suggestRaw: (lead?: string, json?: string) => Remedy | undefined): Fields {
+function objectIn({ text, line }: Line, suggestRaw: () => Remedy | undefined): Fields {
   let value: unknown;
   try {
     value = parseBoundedJson(text);
   } catch (error) {
-    // A value beyond the parser's limits is not searched for event fields, so '' stands in for its text.
-    throw new InputError(
-      line,
-      `is ${jsonFault(error)}`,
-      error instanceof JsonLimitError ? suggestRaw(AS_EVENTS, '') : undefined,
-    );
+    throw new InputError(line, `is ${jsonFault(error)}`, error instanceof JsonLimitError ? suggestRaw() : undefined);
   }
   if (kindOf(value) === 'an object') return value as Fields;
   throw new InputError(line, `is ${kindOf(value)}, not an object with "id" and "message"`, suggestRaw());

@@ -4,6 +4,7 @@
  * `JSON.parse` cannot do that, because it rounds large numbers and keeps only the last of two members with
  * the same name. The functions here do not validate: the text must be valid JSON.
  */
+import { createScanner } from 'jsonc-parser';
 
 export interface Member {
   /** The member's name, or the index of an array's element. */
@@ -12,46 +13,41 @@ export interface Member {
   readonly text: string;
 }
 
-const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
-
 /** Errors list at most this many names, and this many characters of each. */
 const SHOWN = { names: 20, length: 80 };
 
-/** Returns the members of an object or the elements of an array, in order. Other values have no members. */
+/**
+ * Returns the members of an object or the elements of an array, in order. Other values have no members.
+ *
+ * It uses the library's scanner, because the library's parsers recurse, and deep nesting would overflow the
+ * stack.
+ */
 export function membersOf(json: string): Member[] {
   const members: Member[] = [];
+  const scanner = createScanner(json, true);
   let depth = 0;
   let start = 0;
+  let lastString = '';
   let name: string | null = null;
-  for (let at = 0; at < json.length; at += 1) {
-    const code = json.charCodeAt(at);
-    if (code === QUOTE) at = closingQuote(json, at);
-    else if (code === OPEN_OBJECT || code === OPEN_ARRAY) {
+  for (scanner.scan(); scanner.getTokenOffset() < json.length; scanner.scan()) {
+    const at = scanner.getTokenOffset();
+    const token = json[at];
+    if (token === '{' || token === '[') {
       if (depth === 0) start = at + 1;
       depth += 1;
     } else if (depth > 1) {
-      if (code === CLOSE_OBJECT || code === CLOSE_ARRAY) depth -= 1;
-    } else if (code === COLON) {
-      name = stringIn(json.slice(start, at).trim());
+      if (token === '}' || token === ']') depth -= 1;
+    } else if (token === '"') lastString = scanner.getTokenValue();
+    else if (token === ':') {
+      name = lastString;
       start = at + 1;
-    } else if (code === COMMA || code === CLOSE_OBJECT || code === CLOSE_ARRAY) {
+    } else if (token === ',' || token === '}' || token === ']') {
       const text = json.slice(start, at).trim();
       if (text !== '') members.push({ name: name ?? String(members.length), text });
       start = at + 1;
     }
   }
   return members;
-}
-
-/** Counts the members of the objects at all levels, without allocating memory. */
-export function memberCount(json: string): number {
-  let count = 0;
-  for (let at = 0; at < json.length; at += 1) {
-    const code = json.charCodeAt(at);
-    if (code === QUOTE) at = closingQuote(json, at);
-    else if (code === COLON) count += 1;
-  }
-  return count;
 }
 
 /**
@@ -70,7 +66,7 @@ export function valuesAt(members: readonly Member[], path: string): string[] {
 
 /** Returns a string's content, or a number as it is written. Returns null for any other value. */
 export function scalarIn(json: string): string | null {
-  if (json.startsWith('"')) return stringIn(json);
+  if (json.startsWith('"')) return JSON.parse(json) as string;
   return /^[-\d]/.test(json) ? json : null;
 }
 
@@ -87,22 +83,4 @@ export function quoted(texts: readonly string[]): string {
     .slice(0, SHOWN.names)
     .map((text) => JSON.stringify(text.length > SHOWN.length ? `${text.slice(0, SHOWN.length)}…` : text));
   return shown.join(', ') + (texts.length > shown.length ? ` and ${texts.length - shown.length} more` : '');
-}
-
-function stringIn(json: string): string {
-  return json.includes('\\') ? (JSON.parse(json) as string) : json.slice(1, -1);
-}
-
-/**
- * Returns the index of the quote that closes a string, which is the first quote after an even number of
- * backslashes.
- */
-function closingQuote(json: string, opening: number): number {
-  for (let at = json.indexOf('"', opening + 1); at >= 0; at = json.indexOf('"', at + 1)) {
-    let before = at - 1;
-    while (json.charCodeAt(before) === BACKSLASH) before -= 1;
-    const backslashes = at - before - 1;
-    if (backslashes % 2 === 0) return at;
-  }
-  return json.length;
 }

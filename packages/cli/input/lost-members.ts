@@ -6,7 +6,7 @@
  * systems use the same names for real data, so the value must also look like one that a log has written.
  */
 import { NEW_ENTRY_FIELDS } from '#protocol/entry';
-import { memberCount, membersOf } from './json-members';
+import { type Member, membersOf } from './json-members';
 
 export type Fields = Record<string, unknown>;
 
@@ -65,17 +65,20 @@ export function partialStampIn(fields: Fields): string[] {
 
 /**
  * Returns the name of a member or header that occurs twice in `json`, or null if there is none.
- * @param fields the result of parsing `json`
+ * @param parsed the unchanged result of parsing `json`
  */
-export function duplicateIn(json: string, fields: Fields): string | null {
-  // If parsing has kept as many members as the text has, there is no duplicate, and the slower search is
-  // skipped.
-  if (memberCount(json) === Object.keys(fields).length + Object.keys(fields.headers ?? {}).length) return null;
+export function duplicateIn(json: string, parsed: Fields): string | null {
+  // A line of `rlog export` passes this test, which is faster than the search.
+  if (JSON.stringify(parsed) === json) return null;
   const members = membersOf(json);
   const headers = membersOf(members.find(({ name }) => name === 'headers')?.text ?? '');
+  return repeatedName(members, '') ?? repeatedName(headers, 'headers.');
+}
+
+function repeatedName(members: readonly Member[], prefix: string): string | null {
   const seen = new Set<string>();
-  for (const name of [...members.map((each) => each.name), ...headers.map((each) => `headers.${each.name}`)]) {
-    if (seen.has(name)) return name;
+  for (const { name } of members) {
+    if (seen.has(name)) return prefix + name;
     seen.add(name);
   }
   return null;

@@ -20,16 +20,12 @@ import { kindOf, type Member, membersOf, quoted, scalarIn, valuesAt } from './js
 import type { Line } from './lines';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
-/**
- * The fields of an entry that can be taken from an event. `usual` matches the names that other systems
- * commonly give to the field, which `likelyOptions` suggests.
- */
+/** The fields of an entry that can be taken from an event. */
 const FIELDS = {
   // Options such as `--rename-stream` can replace an invalid name, so the name is checked later.
-  stream: { noun: 'a stream', faultOf: (): null => null, usual: /^(stream(_?(id|name))?|aggregate_?id)$/i },
-  type: { noun: 'a type', faultOf: idFault, usual: /^(event_?)?type$/i },
-  // A plain "id" may be that of the order or the user, which several events share.
-  id: { noun: 'an id', faultOf: idFault, usual: /^event_?id$/i },
+  stream: { noun: 'a stream', faultOf: (): null => null },
+  type: { noun: 'a type', faultOf: idFault },
+  id: { noun: 'an id', faultOf: idFault },
 };
 
 type FieldName = keyof typeof FIELDS;
@@ -119,21 +115,6 @@ export class RawEvents {
     this.hash = createHash('sha256').update(this.hash).update(text).digest('base64url').slice(0, HASHED_ID_LENGTH);
     return this.hash;
   }
-}
-
-/**
- * Returns the options to suggest for importing this event: `--raw`, and an option for each field that the
- * event has under a usual name.
- * @param json valid JSON, or an empty string
- */
-export function likelyOptions(json: string): string[] {
-  const members = membersOf(json);
-  const options = (Object.keys(FIELDS) as FieldName[]).flatMap((field) => {
-    const names = members.map(({ name }) => name).filter((name) => FIELDS[field].usual.test(name));
-    const path = names.find((name) => 'value' in fieldIn(members, field, { path: name, prefix: '' }));
-    return path === undefined ? [] : [`--${field}-field`, path];
-  });
-  return ['--raw', ...options];
 }
 
 function suggestDefault(field: FieldName): Remedy {

@@ -158,13 +158,6 @@ describe('the remedies that an error names besides its command', () => {
     expect(await imported(input, options)).toMatchObject({ code: 0 });
     expect((await stored()).map(({ stream }) => stream)).toEqual(streams);
   });
-
-  it('include the removal of the text around an array', async () => {
-    const array = '[{"n":1},{"n":2}]';
-    expect(await imported(`{"events":${array}}`)).toMatchObject(refusal(/remove the text around that array and run/));
-    expect(await follow(await imported(array))).toMatchObject({ code: 0 });
-    expect(await messages()).toEqual(['{"n":1}', '{"n":2}']);
-  });
 });
 
 it('the advice to renumber completes an import whose earlier entries are stored', async () => {

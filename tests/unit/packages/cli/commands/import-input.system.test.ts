@@ -5,19 +5,6 @@ import { FILE, follow, imported, log, master, messages, ndjson, refusal, rlog, s
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
 
-describe('an object around the events', () => {
-  it.each([3, 10_000])('is not offered as one event without a warning, with %i events', async (length) => {
-    const events = Array.from({ length }, (_, n) => ({ streamId: 's', n }));
-    const refused = await imported(JSON.stringify({ count: length, events }, null, 1));
-    expect(refused).toMatchObject(refusal(/If "events" holds the events, .*whole object as one entry, run: /));
-  });
-
-  it('is not suspected of an event that has a list', async () => {
-    const { complaints } = await imported(ndjson({ streamId: 's', items: [{ n: 1 }] }));
-    expect(complaints).toMatch(/stopped there\. To store each event whole/);
-  });
-});
-
 describe('members that an entry cannot keep', () => {
   const FOREIGN = { id: 'a', message: 'm', streamId: 's-1', Type: 'Paid', metadata: { by: 'ann' } };
 
@@ -25,7 +12,7 @@ describe('members that an entry cannot keep', () => {
     const refused = await imported(ndjson(FOREIGN));
     expect(refused).toMatchObject(refusal(/line 1 .*"streamId", "Type", "metadata"; 0 entries.*--drop-unknown/));
     expect(await follow(refused)).toMatchObject({ code: 0 });
-    expect(await stored()).toMatchObject([{ stream: 's-1', type: 'Paid', message: JSON.stringify(FOREIGN) }]);
+    expect(await stored()).toMatchObject([{ message: JSON.stringify(FOREIGN) }]);
   });
 
   it('are dropped on request, and named once', async () => {
