@@ -81,7 +81,7 @@ const header = '"epoch":1,"reign":"r","prevIndex":0,"prevEpoch":0,"commit":0';
 const record = (seq: number, more = '') =>
   `{"seq":${seq},"epoch":1,"id":"forged","ts":"2026-01-01T00:00:00.000Z","message":"${FORGED}"${more}}`;
 const batchOf = (...records: string[]) => text(`{${header},"records":[\n${records.join(',\n')}\n]}`);
-const numbers = '"index":1,"applied":1,"buffered":0';
+const numbers = '"index":1,"applied":1';
 
 const MALFORMED: readonly (readonly [string, Put])[] = [
   ['garbage', { type: 'entries', content: Buffer.from([0xff, 0x00, 0x0a, 0xfe, 0x80]) }],
@@ -330,6 +330,6 @@ function endIn({ log }: Sender, lastIndex: number, lastEpoch: number) {
 }
 
 function heartbeatOf(sender: Sender): WireMessage {
-  const position = { index: 1_000_000, applied: 1_000_000, buffered: 0 };
+  const position = { index: 1_000_000, applied: 1_000_000 };
   return { type: 'heartbeat', ...sender, node: 'secondary-1', store: 'another-store', ...position, httpUrl: '' };
 }

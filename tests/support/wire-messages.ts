@@ -11,7 +11,7 @@ const nothing = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, last
 /** All kinds are there: a test compares them with the schemas. */
 export const PLAIN_MESSAGES: readonly WireMessage[] = [
   { type: 'ack', ...sender, ...at, index: 5, applied: 4 },
-  { type: 'heartbeat', ...sender, ...at, index: 5, applied: 4, buffered: 0, httpUrl: '', checksum: 7, differsAt: 0 },
+  { type: 'heartbeat', ...sender, ...at, index: 5, applied: 4, httpUrl: '', checksum: 7, differsAt: 0 },
   { type: 'join', ...sender, log: null, ...at, ...nothing, storeKind: 'memory', httpUrl: 'http://a:1' },
   { type: 'leave', ...sender, node: 'a' },
   { type: 'fetch', ...sender, node: 'a', from: 1, lastEpoch: 0, lastReign: '', limit: 10 },
@@ -39,7 +39,7 @@ export const PLAIN_MESSAGES: readonly WireMessage[] = [
     checksLog: true,
     checksum: 1,
   },
-  { type: 'prevote', ...sender, node: 'a', round: 7 },
+  { type: 'prevote', ...sender, node: 'a', round: 7, end },
   { type: 'prevoted', ...sender, ...at, round: 7, granted: true },
   { type: 'claim', ...sender, ...at, ...end },
   { type: 'vote', ...sender, ...at, granted: true, claimed: 3, ...end, storeKind: 'disk', voters: [at] },

@@ -136,8 +136,7 @@ export class Reporter {
     const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
     // No entry below the seq `purged` is left on this disk. The value 1 means that nothing is purged.
     const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
-    // No master reads `buffered`, but one of an older release drops a heartbeat without it.
-    const facts = { buffered: 0, httpUrl: this.httpUrl, ...comparison, ...disk, ...this.allAbilities };
+    const facts = { httpUrl: this.httpUrl, ...comparison, ...disk, ...this.allAbilities };
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }
 

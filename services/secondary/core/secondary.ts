@@ -249,7 +249,7 @@ export class SecondaryMachine {
   ): void {
     const { preVote, timer, ballot, integrity, reporter, log, self } = this.parts;
     if (to === null || node === self.node || !integrity.agrees) return;
-    const isOwnLogAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
+    const isOwnLogAhead = !isAtLeastAsUpToDate(endOf(end), log.outline.last);
     const mayLead = reporter.voteAbilities.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
     // A node that would be a better master than the asker refuses for a limited time.
     const granted = timer.isMasterLost(now) && preVote.grants(now, node, isOwnLogAhead && mayLead);

@@ -23,11 +23,8 @@ export interface Unrepaired {
   readonly keptSeq: number;
   /** The seq of the node's last entry at present. */
   readonly lastSeq: number;
-  /**
-   * The other effects of a truncation at the hole, as the node reports them in `repair.cut` of its fetch.
-   * Releases up to 0.6.0 do not report them.
-   */
-  readonly cut?: RepairTruncation | undefined;
+  /** The other effects of a truncation at the hole, as the node reports them in `repair.cut` of its fetch. */
+  readonly cut: RepairTruncation;
   /** A trim before this seq would remove all holes of the node. It is absent if no trim is known to do so. */
   readonly trimBefore?: number;
 }

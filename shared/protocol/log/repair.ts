@@ -241,9 +241,7 @@ export class Repair {
     // The other node still has the record at this node's base, so it is asked for a snapshot of that base.
     if (asked?.hole === null) return takeIndexes(replyTo, facts.baseIndex, facts);
     this.transfer = records.length > 0 ? 'arrived' : null;
-    if (records.length > 0) return [{ do: 'patch', records, prevChecksum }];
-    // Releases up to 0.5.0 do not mark their answer to a probe.
-    return asked?.isProbe === true ? this.ask(now, { ...asked, isProbe: false }, facts) : [];
+    return records.length > 0 ? [{ do: 'patch', records, prevChecksum }] : [];
   }
 
   /**
@@ -356,8 +354,7 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
   const positionAt = (index: number) => ({ index, epoch: outline.epochAt(index) ?? 0, reign: outline.reignAt(index) });
   const previous = positionAt(from - 1);
   const first = positionAt(from);
-  // `repair.node` selects the node that answers, whatever its store. Releases up to 0.5.0 ignore that field,
-  // and answer only if they have the store in `expects`.
+  // `repair.node` selects the node that answers, whatever its store. The schema of `expects` requires one.
   const store = outline.newestConfiguration().members?.voters.find((voter) => voter.node === node)?.store ?? 'none';
   // The fetch stays within one epoch, because the other node's log may diverge from this one after that
   // epoch.

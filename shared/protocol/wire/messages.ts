@@ -57,7 +57,7 @@ const canLead = z.literal(true).optional();
 const knowsTrims = z.literal(true).optional();
 /** Always sent, and read only by a master of 0.9.0, which takes a member without it out of the quorum. */
 const knowsStreams = z.literal(true).optional();
-/** The seq of the first entry that the sender retains. It is absent if that is 1, and in older releases. */
+/** The seq of the first entry that the sender retains. It is absent if that is 1. */
 const first = uint.optional();
 /**
  * The entries between this seq and `first` were bookkeeping (bookkeeping.ts). It is absent if none are known
@@ -67,9 +67,9 @@ const lastInput = uint.optional();
 /**
  * The effects that a force would have besides the loss of entries, such as an undone trim
  * (log/repair-truncation.ts). `canRun` says whether the remaining log has a configuration under which the
- * sender may lead. Releases up to 0.6.0 omit the field.
+ * sender may lead.
  */
-const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
+const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) });
 
 /**
  * The zod schema of each kind except `entries`. The fields `head`, `applied`, `first`, `lastInput`,
@@ -100,11 +100,6 @@ export const wireSchemas = {
     store,
     index: uint,
     applied: uint,
-    /**
-     * No receiver uses this field. It is sent as 0, because a master of an older release drops a heartbeat
-     * without it.
-     */
-    buffered: uint.optional(),
     httpUrl,
     /** Running CRC-32 of the records' bytes up to `index`, where it is known. */
     checksum: uint.optional(),
@@ -120,10 +115,7 @@ export const wireSchemas = {
      * and needs it to trim.
      */
     commit: uint.optional(),
-    /**
-     * No entry below this seq is left in the sender's folder. It is absent if that seq is 1, and in older
-     * releases.
-     */
+    /** No entry below this seq is left in the sender's folder. It is absent if that seq is 1. */
     purged: uint.optional(),
     /** A node with a memory store repeats the `storeKind` of its join here, because the join may be lost. */
     storeKind: storeKind.optional(),
@@ -157,14 +149,14 @@ export const wireSchemas = {
     /**
      * Present if the sender's copy of the records is damaged. Only the node `repair.node` answers, whatever
      * its store and epoch (log/repair-source.ts). The sender's entries end at `lastSeq`, and a force would
-     * keep those up to `keptSeq`. Releases up to 0.5.0 ignore the field, and go by `expects`.
+     * keep those up to `keptSeq`.
      */
     repair: z.object({ node, keptSeq: uint, lastSeq: uint, cut }).optional(),
     /** The answer is to carry `prevChecksum`. */
     withChecksum: z.literal(true).optional(),
     /**
      * Asks for an answer without records. The answer takes the same route as records do, so it arrives after
-     * any that are still on their way. Releases up to 0.4.0 answer with records.
+     * any that are still on their way.
      */
     probe: z.literal(true).optional(),
     /**
@@ -230,7 +222,7 @@ export const wireSchemas = {
     checksum: uint.optional(),
     /**
      * The members that may report ready although they have no vote. If the field is absent, all members may:
-     * the master is of an older release, or runs with QUORUM_APPEND=false.
+     * the master runs with QUORUM_APPEND=false.
      */
     learners: z.array(voter).max(1024).optional(),
     /** The master steps down now, and the named node is to lead next (Raft thesis §3.10: TimeoutNow). */
@@ -241,7 +233,7 @@ export const wireSchemas = {
     equal: z.literal(true).optional(),
     /**
      * Present while a linearizable read waits. Each node that follows this epoch answers at once, with an ack
-     * that repeats this number. Nodes of a release without the field do not answer.
+     * that repeats this number.
      */
     round: uint.optional(),
     /**
@@ -262,9 +254,9 @@ export const wireSchemas = {
   }),
   /**
    * promotable secondary → control. Asks whether the voters would take part in an election (Raft thesis
-   * §9.6). `round` is random, and the answers repeat it. Releases up to 0.4.0 omit `end`.
+   * §9.6). `round` is random, and the answers repeat it.
    */
-  prevote: z.object({ ...sender, node, round: uint, end: z.object(end).optional() }),
+  prevote: z.object({ ...sender, node, round: uint, end: z.object(end) }),
   /**
    * The answer to `prevote`. It is granted if the voter has not heard a master lately either, and would not
    * be a better successor itself.

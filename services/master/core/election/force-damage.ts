@@ -47,10 +47,8 @@ export function obstacleTo(ordinary: ForcePlan, holes: KnownHoles): Unrepaired |
 export function planWithout(hole: Unrepaired, ordinary: ForcePlan): ForcePlan {
   const { node, seq, keptSeq, lastSeq, trimBefore } = hole;
   // `canRun` says whether the truncated log keeps a configuration under which its node may lead. `undone`
-  // lists the operators' changes that the truncation removes, such as trims. Older releases report neither. A
-  // log that keeps an entry is then taken to be able to run, because its first configuration precedes all
-  // entries.
-  const { canRun, undone } = hole.cut ?? { canRun: keptSeq > 0, undone: ['any later trim or change of members'] };
+  // lists the operators' changes that the truncation removes, such as trims.
+  const { canRun, undone } = hole.cut;
   const damage = `${node} cannot read ${seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`}.`;
   // `trimBefore` is present if a trim before that seq would remove all holes of the node.
   const canTrim = trimBefore !== undefined && isLeading(ordinary);

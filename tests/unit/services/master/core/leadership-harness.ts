@@ -31,7 +31,7 @@ export const SETTINGS: MasterCoreSettings = {
 
 /** A heartbeat of a member with the store `disk`. */
 export function beat(node: string, said: Partial<MessageOf<'heartbeat'>> = {}): MessageOf<'heartbeat'> {
-  const position = { index: 0, applied: 0, buffered: 0, httpUrl: '' };
+  const position = { index: 0, applied: 0, httpUrl: '' };
   return { type: 'heartbeat', epoch: 1, reign: 'r1', log: 'r1', node, store: 'disk', ...position, ...said };
 }
 

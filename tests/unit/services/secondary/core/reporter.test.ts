@@ -79,7 +79,6 @@ describe('a heartbeat', () => {
     ...SENDER,
     ...SELF,
     applied: 2,
-    buffered: 0,
     httpUrl: URL,
     knowsTrims: true,
     knowsStreams: true,

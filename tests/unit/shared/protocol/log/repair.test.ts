@@ -31,6 +31,7 @@ const batch = (from: number, count: number): WireMessage => {
   const header = { prevIndex: from - 1, prevEpoch: 1, prevReign: source.reign, commit: 52 };
   return { type: 'entries', ...sender, ...header, records: records.slice(from - 1, from - 1 + count) };
 };
+const probedBy = (node: string, from: number) => ({ ...batch(from, 0), probed: node });
 const trimmed = (baseIndex: number): WireMessage => ({ type: 'trimmed', ...sender, baseIndex });
 const abandon = (index: number): WireMessage => ({ type: 'abandon', ...sender, index });
 
@@ -63,7 +64,7 @@ test('silent voters and members get only probes, in turn and without end', () =>
 test('an answered probe is followed by one fetch of the hole, and a late answer counts', () => {
   const { asked, receive } = repairOf({ holes: [holeAt(10, { last: 12 })] });
   asked(1);
-  expect(receive(batch(10, 0))).toMatchObject([
+  expect(receive(probedBy('b', 10))).toMatchObject([
     { node: 'b', message: { from: 10, limit: 3, expects: { store: 'store-b', lastIndex: 10 } } },
   ]);
   expect(asked(3)).toEqual(['c 10?', '', 'b 10?']);
@@ -75,7 +76,7 @@ test.each([
   ['does not fit', 1],
 ])('after a copy that %s, the next node is asked at once', (_, count) => {
   const { asked, receive } = repairOf({ holes: [holeAt(10)] });
-  expect([...asked(1), shown(receive(batch(10, 0)))]).toEqual(['b 10?', 'b 10']);
+  expect([...asked(1), shown(receive(probedBy('b', 10)))]).toEqual(['b 10?', 'b 10']);
   receive(batch(10, count));
   expect(asked(1, 0)).toEqual(['c 10?']);
 });
@@ -125,7 +126,7 @@ describe('an order to abandon a record', () => {
     const { asked, receive } = repairOf({ holes: [holeAt(10)] });
     receive(abandon(10));
     asked(1);
-    receive(batch(10, 0));
+    receive(probedBy('b', 10));
     expect([asked(15).includes('setAside'), asked(4).includes('setAside')]).toEqual([false, true]);
   });
 

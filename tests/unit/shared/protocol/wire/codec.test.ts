@@ -14,8 +14,8 @@ describe('a heartbeat of another build', () => {
     `{"epoch":3,"reign":"r","log":"r1/r2","node":"a","store":"s","index":5,"applied":4,${buffered}"httpUrl":"http://a:1"}`;
 
   test.each([
-    ['an earlier one, which says how much it buffers', '"buffered":7,'],
-    ['a later one, which does not', ''],
+    ['0.9.0, which says how much it buffers', '"buffered":7,'],
+    ['this one, which does not', ''],
     ['one with a field that is not known here', '"later":{"a":1},'],
   ])('is taken: %s', (_, field) => {
     const heartbeat = { type: 'heartbeat', ...sender, ...at, index: 5, applied: 4, httpUrl: 'http://a:1' };

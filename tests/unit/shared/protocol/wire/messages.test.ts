@@ -9,6 +9,7 @@ type Kind = keyof typeof wireSchemas;
 const SENDER = { epoch: 3, reign: 'r3', log: 'r1/r3' };
 const AT = { node: 'a', store: 'disk-a' };
 const END = { lastIndex: 4, lastEpoch: 2, lastReign: 'r2', lastLog: 'r1', lastSeq: 2 };
+const CUT = { canRun: true, undone: ['the trim before entry 2'] };
 
 /** One message of each kind, with its optional fields. */
 const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
@@ -18,7 +19,6 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     ...AT,
     index: 5,
     applied: 4,
-    buffered: 0,
     httpUrl: '',
     checksum: 7,
     differsAt: 0,
@@ -51,7 +51,7 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     expects: { ...END, store: 'disk-b' },
     withChecksum: true,
     probe: true,
-    repair: { node: 'b', keptSeq: 3, lastSeq: 9 },
+    repair: { node: 'b', keptSeq: 3, lastSeq: 9, cut: CUT },
     answerTo: 'q',
   },
   diverged: { ...SENDER, endEpoch: 2, endReign: 'r2', endIndex: 7 },
@@ -145,7 +145,6 @@ const LIMITS: Readonly<Record<string, Limit>> = {
   store: STORE,
   index: POSITION,
   applied: POSITION,
-  buffered: POSITION,
   checksum: POSITION,
   differsAt: POSITION,
   canLead: TRUE,
@@ -155,7 +154,10 @@ const LIMITS: Readonly<Record<string, Limit>> = {
   stalled: TRUE,
   busy: TRUE,
   probe: TRUE,
-  repair: { taken: [{ node: 'b', keptSeq: 0, lastSeq: 0 }], refused: [true, { node: 'b' }] },
+  repair: {
+    taken: [{ node: 'b', keptSeq: 0, lastSeq: 0, cut: CUT }],
+    refused: [true, { node: 'b', keptSeq: 0, lastSeq: 0 }],
+  },
   answerTo: { taken: ['q'.repeat(255)], refused: ['', 'q'.repeat(256), null] },
   storing: {
     taken: [{ ms: 0, bytes: 1.5 * 2 ** 20 }],
@@ -216,7 +218,6 @@ describe('a message', () => {
 
   const OPTIONAL = [
     'ack.round',
-    'heartbeat.buffered',
     'heartbeat.checksum',
     'heartbeat.differsAt',
     'announce.checksum',
@@ -227,7 +228,6 @@ describe('a message', () => {
     'fetch.probe',
     'fetch.repair',
     'fetch.answerTo',
-    'prevote.end',
     'announce.purge',
     'announce.useReserve',
     'announce.checksLog',

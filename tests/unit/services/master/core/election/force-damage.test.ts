@@ -40,7 +40,6 @@ test('a change of the master is no change of members', () => {
 test.each([
   ['no configuration', holeBetween([], [CONFIGURATION])],
   ['a configuration that has removed the node', holeBetween([{ ...CONFIGURATION, removed: ['a'] }], [CONFIGURATION])],
-  ['no entry of an older node', { ...holeBetween([CONFIGURATION], []), keptSeq: 0, cut: undefined }],
 ])('a force that would keep %s is refused', (_, hole) => {
   expect([planWithout(hole, LEADING).state, planWithout(hole, STUCK).state]).toEqual(['refused', 'refused']);
 });

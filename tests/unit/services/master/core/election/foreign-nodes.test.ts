@@ -5,7 +5,7 @@ const KEPT_MS = 60_000;
 const R = { epoch: 3, reign: 'r3' };
 
 function beat(node: string, log: string, applied = 0): MessageOf<'heartbeat'> {
-  return { type: 'heartbeat', ...R, log, node, store: 'A', index: 9, applied, buffered: 0, httpUrl: '' };
+  return { type: 'heartbeat', ...R, log, node, store: 'A', index: 9, applied, httpUrl: '' };
 }
 
 const leave = (node: string, log: string): MessageOf<'leave'> => ({ type: 'leave', ...R, log, node });

@@ -39,7 +39,7 @@ function join(voter: string, said: Said): MessageOf<'join'> {
 }
 
 function beat(voter: string, log: Identity | null): MessageOf<'heartbeat'> {
-  return { type: 'heartbeat', ...R, log, ...voterOf(voter), index: 0, applied: 7, buffered: 0, httpUrl: '' };
+  return { type: 'heartbeat', ...R, log, ...voterOf(voter), index: 0, applied: 7, httpUrl: '' };
 }
 
 function heardFrom(...messages: (MessageOf<'vote'> | MessageOf<'join'> | MessageOf<'heartbeat'>)[]): HeardLogs {

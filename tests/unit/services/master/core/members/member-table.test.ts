@@ -13,7 +13,7 @@ function bookOf(...members: string[]): MemberTable {
 }
 
 function beat(node: string, said: Partial<MessageOf<'heartbeat'>> = {}): MessageOf<'heartbeat'> {
-  const position = { index: 0, applied: 0, buffered: 0 };
+  const position = { index: 0, applied: 0 };
   return { type: 'heartbeat', ...SENDER, node, store: 'disk', ...position, httpUrl: `http://${node}`, ...said };
 }
 
