@@ -1,7 +1,7 @@
 /**
  * Defines the format of a backup, which `GET /backup` sends and `rlog backup` saves as a file:
  *
- *     header     {"format":"rlog-backup","version":1,…}, which describes the copied log
+ *     header     {"format":"rlog-backup","version":3,…}, which describes the copied log
  *     snapshot   only in a full backup of a log that has dropped records (../disk/snapshots/snapshot.ts)
  *     frames     the records, as they are in segment files (../disk/format/frame.ts)
  *     trailer    a line feed and {"records":…,"end":{…}}, which the code also calls the *end*
@@ -18,19 +18,11 @@
 
 import { z } from 'zod';
 import type { Identity } from '#protocol/identity';
-import type { LogFormat } from '#protocol/record';
 import { checkedLine, parseCheckedLine } from '../disk/io/checked-line';
 
 const FORMAT = 'rlog-backup';
-/** The version of a backup without a snapshot. Every release reads it. */
-const WHOLE_VERSION = 1;
-/** The version of a backup that begins with a snapshot. */
-const TRIMMED_VERSION = 2;
-/**
- * The version of any backup that ends in log format 3. Older releases refuse it, because they would lose
- * stream versions and split atomic appends.
- */
-const STREAMS_VERSION = 3;
+/** Versions 1 and 2 have the same layout. They hold no streams, and version 1 has no snapshot. */
+const VERSION = 3;
 
 /** The media type of the response to `GET /backup`. */
 export const BACKUP_MEDIA_TYPE = 'application/octet-stream';
@@ -108,11 +100,8 @@ const HEADER = z.object({
 });
 const END = z.union([z.object({ records: COUNT, entries: COUNT, end: POSITION }), z.object({ stopped: z.string() })]);
 
-/** @param logFormat the format of the log at the last record of the backup */
-export function encodeHeader(header: BackupHeader, logFormat: LogFormat): Buffer {
-  const plainVersion = header.snapshotBytes === undefined ? WHOLE_VERSION : TRIMMED_VERSION;
-  const version = logFormat === 3 ? STREAMS_VERSION : plainVersion;
-  return checkedLine({ format: FORMAT, version, ...header });
+export function encodeHeader(header: BackupHeader): Buffer {
+  return checkedLine({ format: FORMAT, version: VERSION, ...header });
 }
 
 export function encodeEnd(end: BackupEnd | Stopped): Buffer {
@@ -131,7 +120,7 @@ export function decodeHeader(
   const read = parseCheckedLine(bytes.subarray(0, size));
   const { format, version, ...header } = Object(read?.value) as Record<string, unknown>;
   if (format !== FORMAT) return null;
-  if (version !== WHOLE_VERSION && version !== TRIMMED_VERSION && version !== STREAMS_VERSION) return { version };
+  if (version !== 1 && version !== 2 && version !== VERSION) return { version };
   return HEADER.safeParse(header).success ? { header: header as unknown as BackupHeader, size } : null;
 }
 

@@ -128,7 +128,7 @@ export class BackupSource {
       const snapshotBytes = snapshot?.size ?? 0;
       const positions = { after, ...(snapshot !== null && { snapshotBytes }), last: { index, seq, epoch } };
       const bytes = snapshotBytes + Math.round((store.bytes * (last - from)) / Math.max(last - baseIndex, 1));
-      const header = encodeHeader({ ...about, ...positions }, outline.formatAt(last));
+      const header = encodeHeader({ ...about, ...positions });
       return { chunks: this.chunks({ header, snapshot, after, last }), bytes };
     } catch (error) {
       // A drop has moved the base meanwhile, so start again from the new base.

@@ -64,6 +64,7 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
     expect(headerOf(`${name}/store.json`)).toMatchObject({ format });
     loadStore({ recorded: pathOf(name), dataDir });
     await expectStore(entries.slice(from, to), entries.slice(0, from));
+    expect(readFileSync(join(dataDir, 'store.json'), 'utf8')).toContain('"format":3');
   });
 
   test.each([

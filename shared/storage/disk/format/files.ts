@@ -32,15 +32,11 @@ import { readSmallFile, replaceSmallFile } from '../io/small-file';
 import { firstIndexOf } from './segment';
 import { SyncMarker } from './sync-marker';
 
-/** The format of a store whose log was never trimmed or upgraded. Every release opens it. */
-const WHOLE_FORMAT = 1;
-/** The format of a store whose log has a trim record or a base (base.ts). Release 0.1 refuses it. */
-export const TRIMMED_FORMAT = 2;
 /**
- * The format of a store whose log has or had the control record `format`, which enables streams. Releases
- * without streams refuse this format.
+ * The format of every store that this release has opened. A store of format 1 has no trim and no base, and one
+ * of format 2 has no streams. Their files are valid in format 3, so the open only raises the number.
  */
-export const STREAMS_FORMAT = 3;
+export const STORE_FORMAT = 3;
 
 export const MANIFEST = 'store.json';
 export const BASE = 'base.json';
@@ -62,7 +58,7 @@ export interface StoreLocation {
 
 /** The content of store.json. */
 export interface Manifest {
-  readonly format: typeof WHOLE_FORMAT | typeof TRIMMED_FORMAT | typeof STREAMS_FORMAT;
+  readonly format: 1 | 2 | typeof STORE_FORMAT;
   readonly storeId: string;
   /**
    * The LOG_NAME of the node that first opened the store. Null for a store of release 0.1.0, which did not
@@ -81,10 +77,7 @@ export async function readManifest({ fileSystem, directory }: StoreLocation): Pr
   const value = await readSmallFile(fileSystem, { directory, name: MANIFEST });
   if (value === null) return null;
   const { format, storeId, logName, log } = value as Readonly<Record<string, unknown>>;
-  if (
-    (format !== WHOLE_FORMAT && format !== TRIMMED_FORMAT && format !== STREAMS_FORMAT) ||
-    typeof storeId !== 'string'
-  ) {
+  if ((format !== 1 && format !== 2 && format !== STORE_FORMAT) || typeof storeId !== 'string') {
     throw laterVersionFault(`${join(directory, MANIFEST)}: format ${String(format)} is not known to this version`);
   }
   return {
@@ -161,35 +154,17 @@ export async function createStore(
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   await marker.close();
   await writeHardState({ fileSystem, directory }, NO_HARD_STATE);
-  const format = formatOfNewStore((await readSmallFile(fileSystem, { directory, name: BASE })) as BaseOutline | null);
-  const manifest: Manifest = { format, storeId, logName, log: null };
+  const manifest: Manifest = { format: STORE_FORMAT, storeId, logName, log: null };
   await writeManifest({ fileSystem, directory }, manifest);
   return manifest;
-}
-
-/** The part of a base that decides the format. */
-interface BaseOutline {
-  readonly outline: OutlineFacts;
 }
 
 /**
  * Whether the records up to a base include the upgrade to format 3, so that dropped entries may belong to
  * streams.
  */
-export function isUpgraded({ outline }: BaseOutline): boolean {
+export function isUpgraded({ outline }: { readonly outline: OutlineFacts }): boolean {
   return outline.controls.some(({ control }) => control.control === 'format');
-}
-
-/** Returns the lowest format that a store needs for this log and base. */
-export function formatOfRecords(log: OutlineView, base: BaseOutline): Manifest['format'] {
-  if (log.formatIndex !== null) return STREAMS_FORMAT;
-  const hasTrim = log.factsUpTo(log.lastIndex).controls.some(({ control }) => control.control === 'trim');
-  return hasTrim || base.outline.lastIndex > 0 ? TRIMMED_FORMAT : WHOLE_FORMAT;
-}
-
-function formatOfNewStore(base: BaseOutline | null): Manifest['format'] {
-  if (base === null) return WHOLE_FORMAT;
-  return isUpgraded(base) ? STREAMS_FORMAT : TRIMMED_FORMAT;
 }
 
 /**
@@ -213,14 +188,15 @@ export class StoreFiles {
   }
 
   /**
-   * Completes store.json with what the open has found: `logName` if the file has none, and `log` if that
-   * identity extends the saved one.
+   * Raises the format in store.json, and completes the file with what the open has found: `logName` if the
+   * file has none, and `log` if that identity extends the saved one.
    */
   async complete({ logName, log }: { readonly logName: string; readonly log: Identity | null }): Promise<void> {
     const isLonger = extendsLog(log, this.manifest.log);
-    if (this.manifest.logName !== null && !isLonger) return;
+    if (this.manifest.format === STORE_FORMAT && this.manifest.logName !== null && !isLonger) return;
     await this.replaceManifest({
       ...this.manifest,
+      format: STORE_FORMAT,
       logName: this.manifest.logName ?? logName,
       log: isLonger ? log : this.manifest.log,
     });
@@ -248,14 +224,6 @@ export class StoreFiles {
     if (names.includes(HARD_STATE_FILE))
       await writeHardState(location, this.hardState, outline.controlCountAt(this.hardState.commit));
     return names;
-  }
-
-  /**
-   * Raises the format in store.json. Callers must await this before they write anything that needs the new
-   * format. Otherwise a crash could leave a store that an older release would open and misread.
-   */
-  async raiseFormat(format: Manifest['format']): Promise<void> {
-    if (this.manifest.format < format) await this.replaceManifest({ ...this.manifest, format });
   }
 
   /**

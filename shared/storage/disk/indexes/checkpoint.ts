@@ -15,26 +15,16 @@
  * The content is JSON rather than a binary format, because it is small: a few numbers for each segment, the
  * control records, the postings in the memtables of the indexes, and the consumers' names.
  */
-import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
+import type { OutlineFacts } from '#protocol/log/outline';
 import { isDamage, unlessDamaged } from '#storage/storage-fault';
 import { CHECKPOINT, type StoreLocation } from '../format/files';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../io/small-file';
 import type { CoveredLog } from '../segments/covered-log';
 import type { SavedIndexes } from './indexes';
 
-/**
- * The version of a checkpoint with the whole outline. A release that does not know a version ignores the
- * file, and reads the whole log once.
- */
-const FORMAT_VERSION = 3;
-/**
- * The version of a checkpoint whose outline omits the part that base.json has, which keeps the file small.
- * Older releases ignore this version, and would start slowly after a rollback. It is therefore written only
- * if the omitted part is large: more than `BASE_CONTROLS_MAX` control records.
- */
-const PARTIAL_VERSION = 4;
-const BASE_CONTROLS_MAX = 1_024;
-const READABLE_VERSIONS: readonly unknown[] = [2, FORMAT_VERSION, PARTIAL_VERSION];
+/** A checkpoint of an unknown version is ignored, and the open reads the whole log once. */
+const VERSION = 4;
+const READABLE_VERSIONS: readonly unknown[] = [2, 3, VERSION];
 
 /**
  * A close writes a checkpoint only if the log has grown by at least `everyBytes / CLOSE_DIVISOR` since the
@@ -48,18 +38,11 @@ export interface Checkpoint extends SavedIndexes {
   readonly log: CoveredLog;
   /** The outline of the records that `log` covers. */
   readonly outline: OutlineFacts;
-  /** `outline` omits the records up to this index. If this field is absent, the outline is complete. */
+  /**
+   * `outline` omits the records up to this index, which base.json has. The field is absent before version 4,
+   * and the outline is then complete.
+   */
   readonly after?: number;
-}
-
-/** Returns the outline for a checkpoint that covers the records up to `index`. */
-export function outlineToSave(
-  log: OutlineView,
-  index: number,
-  baseIndex: number,
-): Pick<Checkpoint, 'outline' | 'after'> {
-  if (log.controlCountAt(baseIndex) <= BASE_CONTROLS_MAX) return { outline: log.factsUpTo(index) };
-  return { outline: log.factsUpTo(index, baseIndex), after: baseIndex };
 }
 
 /** Resolves with null if the checkpoint is missing, damaged, of an unknown version, or from another store. */
@@ -150,11 +133,7 @@ export class CheckpointKeeper {
     this.uncoveredBytes = 0;
     this.coveredIndex = checkpoint.outline.lastIndex;
     this.isWriting = true;
-    this.writing = replaceSmallFile(
-      fileSystem,
-      { directory, name: CHECKPOINT },
-      { format: checkpoint.after === undefined ? FORMAT_VERSION : PARTIAL_VERSION, ...checkpoint },
-    )
+    this.writing = replaceSmallFile(fileSystem, { directory, name: CHECKPOINT }, { format: VERSION, ...checkpoint })
       .catch(() => undefined)
       .finally(() => {
         this.isWriting = false;

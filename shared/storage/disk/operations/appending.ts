@@ -6,8 +6,7 @@
  */
 import type { LogRecord } from '#protocol/record';
 import { takeRecords } from '#storage/record-kind';
-import { STREAMS_FORMAT, TRIMMED_FORMAT } from '../format/files';
-import { type Checkpoint, outlineToSave } from '../indexes/checkpoint';
+import type { Checkpoint } from '../indexes/checkpoint';
 import { IndexBacklog } from '../indexes/index-backlog';
 import type { TailCache } from '../segments/reading/tail-cache';
 import type { GroupWriter } from '../segments/writer';
@@ -44,9 +43,7 @@ export class Appending {
     const kinds = takeRecords(this.parts.outline, records);
     this.parts.cache.add(records);
     const indexed = this.backlog.add(records, kinds);
-    const formatted = this.raiseFormatFor(records);
-    const prepared = [indexed, formatted].filter((work) => work !== null);
-    return this.parts.writer.append(records, kinds, { prepared, mayUseReserve });
+    return this.parts.writer.append(records, kinds, { indexed, mayUseReserve });
   }
 
   async truncateAfter(index: number): Promise<void> {
@@ -91,7 +88,8 @@ export class Appending {
     return {
       storeId: files.storeId,
       log: covered,
-      ...outlineToSave(outline, lastIndex, log.base.index),
+      outline: outline.factsUpTo(lastIndex, log.base.index),
+      after: log.base.index,
       ...indexes.memtableUpTo(lastIndex),
     };
   }
@@ -101,23 +99,4 @@ export class Appending {
    * writer has then discarded its queued truncations, so the indexes may no longer match the segments.
    */
   readonly flushableIndex = (): number => (this.parts.writer.failure === null ? this.parts.writer.stableIndex : 0);
-
-  /**
-   * Raises the format in store.json if the records include a `format` or `trim` record. An older release that
-   * does not know such a record then refuses the store, instead of reporting damage.
-   *
-   * Returns a promise that the writer awaits before it writes the records, or null if there is no such
-   * record.
-   */
-  private raiseFormatFor(records: readonly LogRecord[]): Promise<void> | null {
-    const kinds = records.filter(({ control }) => control !== null).map(({ control }) => control?.control);
-    if (!kinds.includes('format') && !kinds.includes('trim')) return null;
-    const format = kinds.includes('format') ? STREAMS_FORMAT : TRIMMED_FORMAT;
-    const prepared = this.changes.changeSmallFiles('the format of the store could not be changed', (files) =>
-      files.raiseFormat(format),
-    );
-    // The writer awaits this promise only later, so a rejection must not count as unhandled until then.
-    prepared.catch(() => undefined);
-    return prepared;
-  }
 }

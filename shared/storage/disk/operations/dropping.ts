@@ -9,7 +9,6 @@
 import { isOutOfSpace, isRepairing, repairingFault, storageFault } from '#storage/storage-fault';
 import { baseAt, encodeBase, keepSpare, writeBase } from '../format/base';
 import { keepDroppedConsumers } from '../format/dropped-consumers';
-import { TRIMMED_FORMAT } from '../format/files';
 import { SPACING_BYTES_MAX } from '../format/read-points';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
 import type { Checkpoint } from '../indexes/checkpoint';
@@ -235,7 +234,6 @@ export class Dropping {
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
     await changeSmallFiles('the beginning of the log could not be removed', async () => {
-      await files.raiseFormat(TRIMMED_FORMAT);
       await this.keepConsumers(base.index);
       await writeBase(location, encoded);
       indexes.beginAfter(base.index);

@@ -11,7 +11,6 @@
  */
 import { type SnapshotPiece, type SnapshotProgress, TrimmedError } from '#storage/log-store';
 import { closedFault, storageFault } from '#storage/storage-fault';
-import { TRIMMED_FORMAT } from '../format/files';
 import type { DiskSpace } from '../io/disk-space';
 import { ADOPTED } from '../repair/adopt-indexes';
 import { beginInstallation } from '../repair/salvage';
@@ -82,12 +81,8 @@ export class Snapshotting {
       if (!hasSameHistory) return false;
       // The snapshot's last record becomes the base, and a base must be the end of a segment.
       await this.parts.dropping.split(index);
-      await this.changes.changeSmallFiles(what, async (files) => {
-        // A store with a base needs this format, which the releases that cannot trim refuse to open.
-        await files.raiseFormat(TRIMMED_FORMAT);
-        // The next open looks for the snapshot under the file name `ADOPTED`.
-        await this.parts.snapshots.keepAs(ADOPTED);
-      });
+      // The next open looks for the snapshot under the file name `ADOPTED`.
+      await this.changes.changeSmallFiles(what, () => this.parts.snapshots.keepAs(ADOPTED));
       return true;
     };
     return this.changes.orFault(what, () => this.parts.dropping.exclusively(install));

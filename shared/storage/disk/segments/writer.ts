@@ -41,7 +41,7 @@ interface Waiter {
 
 interface AppendParams {
   /** Work that must finish before the records are written, such as indexing them. */
-  readonly prepared: readonly Promise<void>[];
+  readonly indexed: Promise<void> | null;
   /** The entries may use the free space that the store otherwise keeps in reserve (io/disk-space.ts). */
   readonly mayUseReserve: boolean;
 }
@@ -99,7 +99,7 @@ export class GroupWriter {
   }
 
   /**
-   * Queues records, which are written once all of `params.prepared` have resolved. Resolves when the records
+   * Queues records, which are written once `params.indexed` has resolved. Resolves when the records
    * are durable. Rejects with a `StorageError`.
    */
   append(records: readonly LogRecord[], kinds: readonly number[], params: AppendParams): Promise<void> {
@@ -172,7 +172,7 @@ export class GroupWriter {
 
   private async commit(group: Append[]): Promise<void> {
     try {
-      for (const { prepared } of group) for (const work of prepared) await work;
+      for (const { indexed } of group) if (indexed !== null) await indexed;
       const encoded = encodeGroup(group, this.target.running);
       const mayUseReserve = group.every((append) => append.mayUseReserve);
       // A group with only control records, such as a trim, must be written even on a full disk. It therefore

@@ -42,7 +42,7 @@ async function contentsOf(fileSystem: CrashingFileSystem): Promise<unknown[]> {
 test('a new store writes its log name, and no identity before it knows one', async () => {
   const fileSystem = CrashingFileSystem.empty();
   const { storeId } = await storeOn(fileSystem);
-  expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 1, storeId, logName: 'rlog', log: null });
+  expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 3, storeId, logName: 'rlog', log: null });
   const { identity: _, ...kept } = NO_HARD_STATE;
   expect(await jsonIn(fileSystem, 'promise.json')).toEqual(kept);
 });
@@ -54,7 +54,7 @@ test('a store of release 0.1.0 opens with the identity of its records, and takes
   expect(store.storeId).toBe(storeId);
   expect(store.hardState).toEqual({ epoch: 3, reign: 'r', votedFor: 'b/s', log: null, identity: LOG, commit: 0 });
   expect(plain(await readAll(store))).toEqual(plain(records));
-  expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 1, storeId, logName: 'rlog', log: LOG });
+  expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 3, storeId, logName: 'rlog', log: LOG });
 });
 
 test('the identity is in store.json before a hard state with that identity is saved', async () => {

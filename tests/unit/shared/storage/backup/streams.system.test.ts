@@ -64,11 +64,11 @@ async function trimInsideUnit() {
   expect(store.opened.seqAt(store.baseIndex)).toBeGreaterThan(4);
 }
 
-test('only backups that end after the upgrade have version 3', async () => {
+test('every backup has version 3, also one of a log of format 2', async () => {
   const whole = await backUp('whole');
   const backups = [beforeUpgrade, whole, await backUp('across', beforeUpgrade.end), await backUp('empty', whole.end)];
   const texts = await Promise.all(backups.map(({ path }) => readFile(path, 'latin1')));
-  expect(texts.map((text) => JSON.parse(text.split('\n')[0]).version)).toEqual([1, 3, 3, 3]);
+  expect(texts.map((text) => JSON.parse(text.split('\n')[0]).version)).toEqual([3, 3, 3, 3]);
 });
 
 test('inspect reports the format and a unit inside which the log ends', async () => {

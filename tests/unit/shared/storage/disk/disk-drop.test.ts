@@ -105,31 +105,6 @@ test('a read that is under way is told, or has all that it read', async () => {
   }
 });
 
-test('releases that know no base refuse the store, and only then', async () => {
-  const { fileSystem, store } = await written();
-  const format = () => JSON.parse(fileSystem.contentOf(`${DIRECTORY}/store.json`).toString().split('\n')[0] ?? '');
-  await store.dropUpTo(2);
-  expect(format()).toMatchObject({ format: 1, log: LOG });
-  await store.dropUpTo(40);
-  expect(format()).toMatchObject({ format: 2, log: LOG });
-});
-
-test('a trim is not written before the format says that there may be one', async () => {
-  for (let crashAt = 1; ; crashAt += 1) {
-    const { fileSystem, store, source } = await written();
-    fileSystem.crashAt = fileSystem.operations + crashAt;
-    const isDone = await store.append([source.trimRecord(3)]).then(
-      () => true,
-      () => false,
-    );
-    const left = fileSystem.afterCrash('kill', randomOf(crashAt));
-    const again = await storeOn(left, MANY);
-    const manifest = JSON.parse(left.contentOf(`${DIRECTORY}/store.json`).toString().split('\n')[0] ?? '');
-    if (again.opened.firstSeqAt(again.durableIndex) > 1) expect(manifest).toMatchObject({ format: 2 });
-    if (isDone) break;
-  }
-});
-
 test('a drop frees the disk of ids that the log has forgotten', async () => {
   const idFiles = (files: CrashingFileSystem) => files.paths().filter((path) => path.includes('/ids/')).length;
   const counts: number[] = [];

@@ -94,35 +94,14 @@ test('heads outlive the retention of ids', async () => {
   checkStreams(await storeOn(fileSystem), log);
 });
 
-test('a trimmed log keeps format 2 until its upgrade, and then indexes streams', async () => {
+test('a trimmed log of format 2 has no stream index until its format record', async () => {
   const { fileSystem, store, source, log, append, next } = await written({ isUpgraded: false });
   await drop(store, 40);
-  expect([await formatOf(fileSystem), runsOf(fileSystem), magicOf(await snapshotOf(store))]).toEqual([
-    2,
-    [],
-    'RLOGSNP1',
-  ]);
+  expect([runsOf(fileSystem), magicOf(await snapshotOf(store))]).toEqual([[], 'RLOGSNP1']);
   await append([source.formatRecord()]);
   await append([...next(), source.trimRecord(30)]);
   await store.close();
-  expect(await formatOf(fileSystem)).toBe(3);
   checkStreams(await storeOn(fileSystem), log);
-});
-
-test('no crash leaves the format record in a store that an older release opens', async () => {
-  for (let [crashAt, isDone] = [1, false]; !isDone; crashAt += 1) {
-    const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
-    const store = await storeOn(fileSystem);
-    fileSystem.crashAt = fileSystem.operations + crashAt;
-    isDone = await store.append([source.epochRecord(), source.formatRecord()]).then(
-      () => true,
-      () => false,
-    );
-    for (const kind of ['power loss', 'kill'] as const) {
-      const left = fileSystem.afterCrash(kind, randomOf(crashAt));
-      expect((await formatOf(left)) === 3 || (await storeOn(left)).durableIndex < 2).toBe(true);
-    }
-  }
 });
 
 test('a snapshot carries heads, positions and the format', async () => {
