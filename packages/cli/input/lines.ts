@@ -4,6 +4,7 @@
  * `node:readline` is not used, for two reasons. From Node 24 on it also ends a line at U+2028 and U+2029,
  * which a message may contain. It also replaces invalid UTF-8 instead of refusing it.
  */
+import { ENCODING_ADVICE } from '#process/text-decoder';
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
 import { InputError } from './input-error';
@@ -71,18 +72,24 @@ export class PendingText {
 
   /**
    * Returns the decoded text without a final CR, and begins the next text. Throws an `InputError` if the
-   * bytes are not UTF-8.
+   * bytes are not UTF-8, or have a NUL.
    */
   take(): Line {
     const { line } = this;
     const bytes = this.parts.length === 1 ? (this.parts[0] as Uint8Array) : Buffer.concat(this.parts);
     this.parts = [];
     this.size = 0;
-    try {
-      const text = decoder.decode(bytes);
-      return { line, text: text.endsWith('\r') ? text.slice(0, -1) : text };
-    } catch {
-      throw new InputError(line, 'is not UTF-8: convert such lines, for example with iconv -f WINDOWS-1252 -t UTF-8');
-    }
+    const text = decodeLine(bytes, line);
+    return { line, text: text.endsWith('\r') ? text.slice(0, -1) : text };
+  }
+}
+
+function decodeLine(bytes: Uint8Array, line: number): string {
+  // PowerShell's `>>` can append UTF-16 to a UTF-8 file, and the decoder would accept that with its NULs.
+  if (bytes.includes(0)) throw new InputError(line, `is not plain text, because it has a NUL: ${ENCODING_ADVICE}`);
+  try {
+    return decoder.decode(bytes);
+  } catch {
+    throw new InputError(line, 'is not UTF-8: convert such lines, for example with iconv -f WINDOWS-1252 -t UTF-8');
   }
 }

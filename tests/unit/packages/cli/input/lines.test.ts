@@ -78,6 +78,16 @@ test.each([
   });
 });
 
+test('UTF-16 that was appended to a long UTF-8 file is refused at its first line', async () => {
+  const delivered: string[] = [];
+  const reading = async () => {
+    for await (const batch of linesIn(Readable.from([Buffer.from('one\n'), utf16('two\r\n')])))
+      for (const { text } of batch) delivered.push(text);
+  };
+  await expect(reading()).rejects.toMatchObject({ line: 2, message: expect.stringContaining('has a NUL') });
+  expect(delivered).toEqual(['one']);
+});
+
 test('an endless line is refused', async () => {
   const chunk = Buffer.alloc(2 ** 20, 'x');
   async function* endless() {
