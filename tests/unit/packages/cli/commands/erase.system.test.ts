@@ -7,6 +7,7 @@ import { entryOf } from '#protocol/record';
 import { judge } from '#protocol/resume-token';
 import { openLogStore } from '#storage/open';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
+import { RECORDED } from '#tests/contract/releases/recording';
 import { backupBytes, FakeBackups } from '#tests/support/fakes/backups';
 import { filesWith } from '#tests/support/files-with';
 import { runRlog } from '#tests/support/run-rlog';
@@ -27,7 +28,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Entry 1 precedes the upgrade, 2 and 3 are a unit, 5 is a position and 6 a fence. */
+/** Entry 1 precedes the format record, 2 and 3 are a unit, 5 is a position and 6 a fence. */
 async function logWith(secret = SECRET, trimTo = 1) {
   const [source, log] = [new RecordSource(), new FakeBackups()];
   const user = { stream: 'user', type: 'set', headers: { note: secret }, message: secret };
@@ -147,6 +148,27 @@ it.each([
   expect([(await erase(await logWith(), list)).code, filesWith(data, SECRET)]).toEqual([0, []]);
 });
 
+it('erases from a state before the format record', async () => {
+  expect(await erase(await logWith(), line(1), '--until', '1')).toMatchObject({ code: 0 });
+  expect(filesWith(data, SECRET)).toEqual([]);
+  expect(await entriesOf(await restored())).toMatchObject([{ seq: 1, id: 'e1', message: '', headers: MARK }]);
+});
+
+it.each([
+  [1, 'whole.backup'],
+  [2, 'trimmed.backup'],
+])('erases from a recorded backup of version %i', async (_, file) => {
+  const restore = async (input: readonly string[], ...more: string[]) => {
+    data = join(mkdtempSync(join(folder, 'new-')), 'master');
+    const args = ['restore', join(RECORDED, '0.2.0-4f3fc41', file), '--data', data, ...more];
+    expect(await runRlog(args, { input })).toMatchObject({ code: 0 });
+    return entriesOf(await restored());
+  };
+  const last = (await restore([])).at(-1);
+  const erased = await restore([JSON.stringify({ seq: last.seq, id: last.id })], '--erase', '-');
+  expect(erased.at(-1)).toEqual({ ...last, message: '', headers: MARK });
+});
+
 const FULL = Object.fromEntries(Array.from({ length: 32 }, (_, at) => [`h${at}`, SECRET]));
 it.each([
   [/line 2 is not a JSON object/, `{"message":${SECRET}}`],
@@ -165,7 +187,6 @@ it.each([
   [/no restored entry is in the stream usr$/m, '', '--erase-stream', 'usr', '--erase-stream', 'user'],
   [/--erase-stream/, '', '--erase-stream', ''],
   [/--same-log cannot erase/, '', '--same-log'],
-  [/format 2.*rlog upgrade/, '', '--until', '1'],
 ])('refuses with %p, quotes nothing and leaves nothing', async (cause, second, ...more) => {
   const { code, out, complaints } = await erase(await logWith(), line(1) + second, ...more);
   expect([code > 0, out, complaints]).toEqual([true, '', expect.stringMatching(cause)]);
