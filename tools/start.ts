@@ -1,7 +1,7 @@
 /**
- * `npm start`, `npm run rlog`, `npm run demo`, `npm run lab`, `npm run echo:server` and `npm run echo:client`:
- * builds, then becomes the compiled program. The program is loaded into this very process, so signals,
- * terminal, pid and exit code are its own and nothing has to be passed on.
+ * `npm start`, `npm run rlog`, `npm run demo`, `npm run lab`, `npm run echo:server` and
+ * `npm run echo:client`: builds, then becomes the compiled program. The program is loaded into this very
+ * process, so signals, terminal, pid and exit code are its own and nothing has to be passed on.
  *
  *   start.ts [echo-server | echo-client | rlog] [arguments of the program]
  */

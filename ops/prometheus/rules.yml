@@ -62,7 +62,7 @@ groups:
             {{ $value | humanizeDuration }}. A disk failure could lose it.
           runbook: docs/operations/monitoring.md#exposed-entries
 
-      # The second part covers clients that time out and try again, and masters of 0.5.0. It compares with
+      # The second part covers clients that time out and try again. It compares with
       # the last earlier sample, because increase() is empty after a failed scrape.
       - alert: RlogAppendsWaiting
         expr: max by (log) (rlog_waiting_seconds) > 30 or (max by (log) (rlog_waiting_clients) > 0

@@ -80,7 +80,7 @@ function grantsFault(values: SettingValues<TokenFields>): string | null {
     if (grant !== undefined) return sharedTokenFault(grant, TOKEN_VARIABLES[right]);
   }
   if (tokens.some(({ right }) => right === 'operate')) return null;
-  return 'needs API_TOKEN or API_TOKEN_FILE: earlier releases ignore the file, and would serve everybody';
+  return 'needs API_TOKEN or API_TOKEN_FILE, because no grant gives the right to operate the log';
 }
 
 function openGrants(file: string): ReadText<GrantsFile> {

@@ -13,10 +13,7 @@ import { hasPrefixIn } from './stream';
  */
 export interface ConsumerInput {
   readonly stream?: string | undefined;
-  /**
-   * The only prefix, or the first of `prefixes`. Releases up to 0.7.0 know only this field, and so see a
-   * narrower input.
-   */
+  /** The only prefix, or the first of `prefixes`. Stored positions have this form. */
   readonly prefix?: string | undefined;
   /**
    * The prefixes, of which an entry's stream must match one. The field is absent unless there are several.

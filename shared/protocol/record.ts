@@ -52,8 +52,7 @@ export interface EpochControl {
   readonly restoredAt?: string;
   /**
    * The ids of the logs from which this log was made by erasures (`rlog restore --erase`), oldest first.
-   * Resume tokens of those logs stay valid. Only the first record has the field, and releases up to 0.5.0
-   * ignore it.
+   * Resume tokens of those logs stay valid. Only the first record has the field.
    */
   readonly formerLogs?: readonly string[];
 }
@@ -99,13 +98,12 @@ export interface TrimControl {
   readonly idsFrom?: number;
   /**
    * Every node must promptly remove the entries below this seq from its disk. It is never above `first`. If
-   * it is absent, nothing is purged. Releases up to 0.3 ignore it.
+   * it is absent, nothing is purged.
    */
   readonly purge?: number;
   /**
    * The entries between this seq and `first` are bookkeeping (bookkeeping.ts), so a consumer that has
-   * processed this seq loses nothing to the trim. The default is `first` - 1. Older releases ignore the
-   * field.
+   * processed this seq loses nothing to the trim. The default is `first` - 1.
    */
   readonly lastInput?: number;
   readonly forced?: never;

@@ -29,7 +29,9 @@ function settle(cluster: SimCluster): void {
 const kinds = (cluster: SimCluster, node = 'master') =>
   cluster.recordsOf(node).map(({ control }) => control?.control ?? 'entry');
 
-/** A unit in a stream is accepted, and follows the old entries and exactly one format record on every node. */
+/**
+ * A unit in a stream is accepted, and follows the old entries and exactly one format record on every node.
+ */
 function expectMigrated(cluster: SimCluster, nodes = ALL): void {
   settle(cluster);
   const unit = ['a', 'b'].map((message) => ({ message, id: null, stream: 's' }));

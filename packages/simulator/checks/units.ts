@@ -1,6 +1,6 @@
 /**
- * Checks the rules of units and streams on a node's log, for log-checker.ts. A *unit* is the entries of one atomic
- * append, and each of them carries its `part` as [number, count].
+ * Checks the rules of units and streams on a node's log, for log-checker.ts. A *unit* is the entries of one
+ * atomic append, and each of them carries its `part` as [number, count].
  *
  * - U1: Only the last unit of a log may be incomplete.
  * - U2: The visible head and the commit index lie between units.

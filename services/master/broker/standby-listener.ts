@@ -4,8 +4,7 @@
  * exchange, and deletes that queue once it has the lock.
  *
  * The standby answers each announcement with a *probe*, an empty message whose `app_id` is the standby's node
- * id. The leader thus learns that it has a successor (`HeardStandbys`). A leader of a release without this
- * feature ignores the probes.
+ * id. The leader thus learns that it has a successor (`HeardStandbys`).
  *
  * Safety depends on none of this. If the standby cannot listen, it tries again with its next attempt to take
  * the lock.

@@ -71,7 +71,10 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
   return { kind: PROBLEM_KINDS.notTrimmable, detail: describeUnable(nodes, master), members: { nodes } };
 }
 
-/** A member that is down gets different advice, because it may only have had no chance to say what it supports. */
+/**
+ * A member that is down gets different advice, because it may only have had no chance to say what it
+ * supports.
+ */
 function describeUnable(nodes: readonly string[], master: MasterPort): string {
   const members = master.members();
   const down = nodes.filter((node) => members.some(({ id, status }) => id === node && status !== 'Healthy'));

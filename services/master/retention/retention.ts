@@ -9,7 +9,6 @@
  * An operator's trim appends a trim record, which stays in the log for ever. Retention trims too often for
  * that, so it usually only moves the trim point in the hard state. It still writes a record now and then,
  * because only a record makes the nodes forget *expired ids*: the ids of trimmed entries beyond ID_RETENTION.
- * Nodes of releases up to 0.3.0 need the records too.
  *
  * The interval between those records doubles up to a limit. The shortest interval applies while a disk is
  * full, or while many expired ids have piled up.
@@ -243,7 +242,7 @@ export class Retention {
 
 function refusalIn(trim: Trim): string | null {
   if (trim.outcome === 'not-known')
-    return `retention is blocked by ${trim.nodes.join(', ')}, which cannot follow a trimmed log (LOG_STORE=memory, or an older release)`;
+    return `retention is blocked by ${trim.nodes.join(', ')}, which cannot follow a trimmed log (LOG_STORE=memory, or not heard yet)`;
   if (trim.outcome === 'not-published') return 'retention waits for the committed stream, which lacks the entries';
   return trim.outcome === 'without-quorum' ? 'retention is blocked by QUORUM_APPEND=false' : null;
 }

@@ -193,10 +193,7 @@ export class PromotableLink extends ControlLink {
     );
   }
 
-  /**
-   * Returns a new name for a reply queue: the lock's name followed by random digits. The name must have this
-   * form, because releases up to 0.3.0 send acks only to such a name or to the lock itself.
-   */
+  /** Returns a new name for a reply queue: the lock's name followed by random digits. */
   private newReplyQueue(): string {
     return `${this.options.topology.repliesQueue}.${randomInt(10 ** 14, 2 ** 48)}`;
   }

@@ -1,7 +1,6 @@
 /**
  * Carries the traced requests of a batch (requests.ts) in a header of its AMQP message, so that tracing
- * leaves the message's JSON unchanged. A node that does not trace, or is of an older release, ignores the
- * header.
+ * leaves the message's JSON unchanged. A node that does not trace ignores the header.
  *
  * The header has one line for each request:
  *

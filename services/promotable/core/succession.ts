@@ -9,8 +9,7 @@
  *     leading ──it could not be elected, or could not commit──▶ following, with a backoff
  *
  * A *nominated* node requests votes without the lock, because the lock of a silent host can stay taken for as
- * long as that host is away. The path through the lock remains for a sole voter, a force, a bootstrap, and
- * voters of a release without pre-votes.
+ * long as that host is away. The path through the lock remains for a sole voter, a force and a bootstrap.
  *
  * Safety depends on none of this. Epochs and votes decide who may accept appends (Raft §5.2), so a node that
  * tries at the wrong moment is refused. The rules only aim for one node to try, and soon:

@@ -27,8 +27,7 @@ export function setHeaders(ctx: Context, headers: readonly string[]): void {
  * Sets `Rlog-Filters` to the number of filter values that have arrived. A client can thus notice a gateway
  * that keeps only one value of a repeated parameter.
  *
- * A single `prefix` is not counted. Clients up to 0.7.0 expect only their `type` and `header` values in the
- * count, and would reject the response.
+ * A single `prefix` is not counted. The client does not count it either, and would reject the response.
  */
 export function setFilterCount(ctx: Context, { prefix = [], type = [], header = [] }: Query): void {
   const prefixes = [prefix].flat().length;

@@ -39,7 +39,7 @@ interface EpochEnd {
  * The placeholder for a trim record that a later trim supersedes. When a store saves the outline of its
  * dropped records, it keeps only the index of such a record, because no release reads its fields. That takes
  * about 30 bytes. The placeholder cannot be left out, because an entry's seq is its index less the number of
- * control records before it, and release 0.4.0 gets that number by counting these elements.
+ * control records before it, and the format has one element for each of those.
  */
 type SupersededTrim = { readonly control?: never; readonly forced?: never };
 

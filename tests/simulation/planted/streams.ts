@@ -1,4 +1,7 @@
-/** Planted bugs in units, streams, positions and the migration of an old log. Each names the rule that must detect it. */
+/**
+ * Planted bugs in units, streams, positions and the migration of an old log. Each names the rule that must
+ * detect it.
+ */
 import { Conditions } from '#master/core/admission/conditions';
 import type { Append, MasterEffect } from '#master/core/events';
 import { ControlWriter } from '#master/core/leadership/control-writer';

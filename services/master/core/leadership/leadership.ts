@@ -159,9 +159,9 @@ export class Leadership {
   }
 
   /**
-   * Appends the epoch record, a configuration if the log has none or the leadership was forced, and the format
-   * record if the log has none. The caller calls it again after a failed write. It does nothing while the
-   * records are in the log.
+   * Appends the epoch record, a configuration if the log has none or the leadership was forced, and the
+   * format record if the log has none. The caller calls it again after a failed write. It does nothing while
+   * the records are in the log.
    */
   begin(members: readonly string[], out: MasterEffect[]): void {
     if (!this.controls.writeOpening(members)) return;
@@ -238,7 +238,8 @@ export class Leadership {
 
   /**
    * Advances the commit index as far as the voters' acks allow, and opens the leadership once its epoch
-   * record and the log's format record are committed. Then it answers the clients and operators whose conditions are met.
+   * record and the log's format record are committed. Then it answers the clients and operators whose
+   * conditions are met.
    */
   advance(out: MasterEffect[]): void {
     const { log } = this.parts;
@@ -260,8 +261,8 @@ export class Leadership {
   }
 
   /**
-   * Returns whether the log has the epoch record and the format record up to `index`. No entry may precede the
-   * format record: a store assumes that the entries before it have no stream and belong to no unit.
+   * Returns whether the log has the epoch record and the format record up to `index`. No entry may precede
+   * the format record: a store assumes that the entries before it have no stream and belong to no unit.
    */
   private opensAt(index: number): boolean {
     const { openingIndex } = this.controls;

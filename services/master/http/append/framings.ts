@@ -33,8 +33,7 @@ type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
 
 /**
  * The fault of a request with one unit per line that is both fail-stop and sent before the previous request
- * is answered (`after`). That combination is refused, because masters up to 0.3.0 would append the request
- * even if the previous one had an invalid line.
+ * is answered (`after`). A client that stops at an invalid line sends one request at a time.
  */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
   path: 'Rlog-Order: after',

@@ -2,9 +2,7 @@
  * Parses `Rlog-Holds: TOKEN, TOKEN`, by which a client makes an append depend on entries that it has seen.
  * The append is refused unless the log holds each of these resume tokens (core/admission/history.ts).
  *
- * The tokens travel in a header, because masters before 0.4.0 ignore an unknown header but refuse an unknown
- * query parameter. Those masters do not allow `Rlog-Holds` in CORS, so in a browser the client sends the
- * tokens as `Last-Event-ID` instead.
+ * The client of 0.9.0 sends the tokens as `Last-Event-ID` in a browser, so that header is read too.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';

@@ -5,9 +5,6 @@
  *
  * - `failStop=true` makes the request *fail-stop*: once a line is not appended, no later line may be.
  * - `seq` and `epoch` name an entry that must still be in the log.
- *
- * These fields travel in a header, because earlier releases ignore unknown headers but refuse unknown query
- * parameters.
  */
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';

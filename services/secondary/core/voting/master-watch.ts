@@ -44,7 +44,7 @@ export class MasterWatch {
   private removed: readonly string[] = [];
   /**
    * The members that may report ready without being voters, as last announced. Null means that all may,
-   * because the master is of an older release or runs with QUORUM_APPEND=false.
+   * because the master runs with QUORUM_APPEND=false.
    */
   private learners: readonly Voter[] | null = [];
   private leader = '';

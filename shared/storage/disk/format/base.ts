@@ -22,7 +22,7 @@ import { readSmallFile, replaceSmallFile } from '../io/small-file';
 import { BASE, type StoreLocation } from './files';
 import { firstIndexOf, segmentName } from './segment';
 
-/** The file name of the spare copy. Older releases neither read nor update the spare. */
+/** The file name of the spare copy. */
 export const SPARE_BASE = 'base.spare.json';
 /**
  * The number of epochs or control records that are encoded in one turn of the event loop: about a millisecond

@@ -33,8 +33,8 @@ import { firstIndexOf } from './segment';
 import { SyncMarker } from './sync-marker';
 
 /**
- * The format of every store that this release has opened. A store of format 1 has no trim and no base, and one
- * of format 2 has no streams. Their files are valid in format 3, so the open only raises the number.
+ * The format of every store that this release has opened. A store of format 1 has no trim and no base, and
+ * one of format 2 has no streams. Their files are valid in format 3, so the open only raises the number.
  */
 export const STORE_FORMAT = 3;
 

@@ -4,8 +4,8 @@
  * the frames, exist only in memory, and take 12 bytes each.
  *
  * A point every 2 KiB locates a record as cheaply as a table of all offsets would, because the kernel reads
- * whole pages. Unlike such a table, the points need no file that a crash, a split, a purge or an older
- * release could leave outdated. In a long log the points are further apart, which limits their memory. After
+ * whole pages. Unlike such a table, the points need no file that a crash, a split or a purge could leave
+ * outdated. In a long log the points are further apart, which limits their memory. After
  * a start, reads search for the points that they need (frame-search.ts), until the scrub has added all of
  * them.
  */

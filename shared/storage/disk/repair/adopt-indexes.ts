@@ -17,7 +17,7 @@ import type { RepairReport } from '../segments/patch';
 import { locationOf, removeFolder } from '../set-aside/folder';
 import { beginWithSnapshot, openSnapshot, verifySnapshot, withSnapshot } from '../snapshots/snapshot';
 
-/** The file name of a snapshot that waits for its adoption. Older releases ignore the file. */
+/** The file name of a snapshot that waits for its adoption. */
 export const ADOPTED = 'snapshot-indexes';
 
 /**

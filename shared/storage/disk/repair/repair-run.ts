@@ -76,7 +76,7 @@ export async function repairRun(
 }
 
 /**
- * Writes a run that fails every lookup, in older releases too: its filter admits every key, and its only
+ * Writes a run that fails every lookup: its filter admits every key, and its only
  * block is damaged. An empty run would wrongly say that the lost keys never existed.
  */
 export async function writePlaceholder(

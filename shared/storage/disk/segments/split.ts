@@ -13,8 +13,6 @@
  *    reads split.json and performs the remaining steps.
  * 3. The old file is truncated and synced.
  * 4. split.json is removed.
- *
- * A finished split leaves only ordinary segments, so older releases can open the log too.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';

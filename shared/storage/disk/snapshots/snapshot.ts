@@ -7,9 +7,9 @@
  *     the postings of the client-chosen ids of entries up to the base (indexes/runs/postings.ts), ascending
  *     u32 CRC-32 of all that
  *
- * If the base has format 3, which adds streams, the magic is "RLOGSNP2". Releases without streams refuse that
- * magic. The ids are then followed by the stream postings, ascending, and by their number as a u48. These
- * postings hold each stream's newest version, and the newest consumer position stored in the stream.
+ * If the base has format 3, which adds streams, the magic is "RLOGSNP2". The ids are then followed by the
+ * stream postings, ascending, and by their number as a u48. These postings hold each stream's newest version,
+ * and the newest consumer position stored in the stream.
  *
  * Numbers are big-endian. The base names the salt of the hashes, so another store can use the postings. A
  * snapshot travels in pieces that may begin at any offset, so a lost piece is simply requested again. A

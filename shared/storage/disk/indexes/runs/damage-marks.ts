@@ -3,7 +3,6 @@
  * the damage without a mark.
  *
  * A mark is a file named `<from>.<block>.damaged`. It is empty, so that it can be created on a full disk.
- * Older releases ignore it.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
