@@ -22,7 +22,7 @@ export class SecondaryReporter {
 
   constructor(private readonly parts: ReporterParts) {}
 
-  read(): SecondaryReport {
+  read(): Omit<SecondaryReport, 'setup' | 'storage'> {
     const { view, httpUrl, faults } = this.parts;
     const now = this.clock.now();
     const health = this.parts.health();

@@ -41,7 +41,7 @@ export class MasterReporter {
     this.oldest = new OldestEntry(parts.view, parts.store);
   }
 
-  read(): MasterReport {
+  read(): Omit<MasterReport, 'setup' | 'storage' | 'defaultW' | 'retention'> {
     const { view, httpUrl, appends } = this.parts;
     const now = this.clock.now();
     const health = this.parts.health();

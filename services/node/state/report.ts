@@ -60,8 +60,8 @@ const COMMON = {
     'The entries that were last truncated, both ends included; null: none since the start.',
   ),
   trouble: z.string().nullable().describe('What is wrong with this node, as a sentence; null: nothing.'),
-  setup: SETUP.exactOptional().describe('Its release and settings.'),
-  storage: STORAGE.exactOptional(),
+  setup: SETUP.describe('Its release and settings.'),
+  storage: STORAGE,
 };
 
 const SECONDARY = z
@@ -75,7 +75,7 @@ const SECONDARY = z
       .array(SEQ_RANGE)
       .describe('Out-of-order entries in the reorder buffer, as ranges with both ends included.'),
     isCatchingUp: z.boolean().describe('It is far behind, and fetches.'),
-    duplicates: WHOLE.exactOptional().describe('Entries discarded as duplicates since the start.'),
+    duplicates: WHOLE.describe('Entries discarded as duplicates since the start.'),
     differsAt: DIFFERS_AT,
     faults: z
       .strictObject({
@@ -146,15 +146,13 @@ const MASTER = z
         `The requests that have waited longest for their write concern; at most ${WAITS_REPORTED_MAX}. The copy of a request repeats its seq.`,
       ),
     waitingCount: WHOLE.describe("The number of all requests that wait, a client's copies included."),
-    waitingEntries: WHOLE.exactOptional().describe('The number of entries that they wait for.'),
+    waitingEntries: WHOLE.describe('The number of entries that they wait for.'),
     defaultW: z
       .union([WHOLE, z.enum(['majority', 'all'])])
-      .exactOptional()
       .describe('DEFAULT_W: the write concern of an append without `w`.'),
     retention: z
       .strictObject({ entries: LIMIT, bytes: LIMIT, ageMs: LIMIT, ids: LIMIT })
       .nullable()
-      .exactOptional()
       .describe('As in `/health`; null: everything is kept.'),
     answered: z
       .array(z.strictObject({ w: z.string(), within: z.array(WHOLE) }))

@@ -163,6 +163,8 @@ export class FakeMaster implements MasterPort {
       nodes: this.nodes(),
       cut: null,
       trouble: null,
+      setup: { version: '0.0.0', format: 3, logName: 'rlog', promotable: false, management: null },
+      storage: { logBytes: 0, disk: null },
       holdsLock: true,
       voters: [this.node],
       quorum: { required: 1, alive: 1, ok: true },
@@ -174,6 +176,9 @@ export class FakeMaster implements MasterPort {
       foreign: [],
       waiting: [],
       waitingCount: 0,
+      waitingEntries: 0,
+      defaultW: 'all',
+      retention: null,
       answered: [],
     };
   }

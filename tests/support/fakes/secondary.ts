@@ -51,8 +51,11 @@ export class FakeSecondary implements SecondaryPort {
       nodes: ['master', 'secondary-1'],
       cut: null,
       trouble: null,
+      setup: { version: '0.0.0', format: 3, logName: 'rlog', promotable: false, management: null },
+      storage: { logBytes: 0, disk: null },
       buffered: [],
       isCatchingUp: false,
+      duplicates: 0,
       differsAt: null,
       faults: this.settings,
     };

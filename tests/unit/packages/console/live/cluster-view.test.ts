@@ -152,7 +152,7 @@ test("the default write concern is the newest master's, also during an election"
   const next = { report: masterReport({ epoch: 3, leader, defaultW: 'majority' }), ...LIVE };
   expect(defaultOf({ master: former })).toBe(2);
   expect(defaultOf({ master: former, 'secondary-1': next })).toBe('majority');
-  expect(defaultOf({})).toBeNull();
+  expect(defaultOf({ master: null })).toBeNull();
 });
 
 test('a master that was lost and replaced no longer has the role', () => {

@@ -17,6 +17,8 @@ const COMMON = {
   nodes: NODES,
   cut: null,
   trouble: null,
+  setup: { version: '0.0.0', format: 3, logName: 'rlog', promotable: false, management: null },
+  storage: { logBytes: 0, disk: null },
 };
 
 export function memberReport(id: string, said: Partial<ReportedMember> = {}): ReportedMember {
@@ -40,6 +42,8 @@ export function masterReport(said: Partial<MasterReport> = {}): MasterReport {
     waiting: [],
     waitingCount: 0,
     waitingEntries: 0,
+    defaultW: 'all',
+    retention: null,
     answered: [],
     ...said,
   };
