@@ -3,7 +3,7 @@
  * the user's actions are sent as requests to the public HTTP API.
  */
 
-import type { NodeAction } from '#node/peers/launcher';
+import type { NodeAction } from '#process/launcher-api';
 import type { LogReader } from '../model/log-reader';
 import {
   type AppendOutcome,

@@ -9,7 +9,8 @@ import type { JsonBodyReader } from '#http/body/json';
 import { createSmallBodyReader } from '#http/body/small-json';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
-import { type Launcher, NODE_ACTIONS, type NodeAction } from './launcher';
+import { NODE_ACTIONS, type NodeAction } from '#process/launcher-api';
+import type { Launcher } from './launcher';
 
 const NOTHING = z.strictObject({}, { error: 'must be {}' });
 
