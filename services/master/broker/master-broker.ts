@@ -117,7 +117,7 @@ const YIELD_MS = 1500;
 const YIELD_TO_OTHERS_MS = 10_000;
 /**
  * The timeout of `confirmLock`. A broker that answers at all does so sooner. The timeout must stay below the
- * time for which the client of `npm run force` waits for the master's answer.
+ * time for which `rlog force` waits for the master's answer.
  */
 const LOCK_ANSWER_MS = 3000;
 

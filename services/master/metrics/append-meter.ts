@@ -1,7 +1,6 @@
 /**
  * Counts appends by write concern and outcome, and measures how long they take. The lines of a request that
- * share an answer are counted in one call. A call costs two lookups and a few additions, which
- * `npm run bench:metrics` measures.
+ * share an answer are counted in one call. A call costs two lookups and a few additions.
  */
 import type { Series } from '#node/metrics/catalogue';
 import { Distribution, DURATIONS_S } from '#process/distribution';

@@ -44,8 +44,7 @@ async function provide(): Promise<TestBroker> {
     return await startTestBroker(log);
   } catch (error) {
     if (error instanceof LaunchError && error.code === 'no-way')
-      error.message +=
-        '\nTests ignore AMQP_URL: set RLOG_TEST_BROKER_URL instead. `npm run test:unit` needs no broker.';
+      error.message += '\nTests ignore AMQP_URL: set RLOG_TEST_BROKER_URL instead. `npm test -- unit` needs no broker.';
     throw error;
   }
 }
