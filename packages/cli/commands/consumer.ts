@@ -41,7 +41,7 @@ export const CONSUMER = defineCommand(
     },
     operands: { min: 1, max: 2, rule: 'the name of one consumer is needed' },
     notes: `The position is the last seq that was processed. The lag counts the committed input after it.
-It is "?" for a retired consumer, and for a token that may not read the whole log.
+It is "?" for a retired consumer, and for a token that may not read the input.
 
 A rewind fences a running instance. With "standby" it continues from the new position by itself;
 any other must be restarted. Output and effects of the repeated entries happen again.
@@ -153,7 +153,7 @@ async function show(name: string, context: Context): Promise<void> {
   const stored = await storedConsumer(log, name);
   const listed = await countedConsumer(log, name);
   if (listed === null)
-    notify(context, `the lag is unknown: the master does not list ${name}, or this token may not read the whole log`);
+    notify(context, `the lag is unknown: the master does not list ${name}, or this token may not read its input`);
   const { position, input, trimmed } = listed ?? (await unlisted(log, stored));
   const counted = input === null || trimmed ? null : listed;
   const { lag = null, lagExact = false, waitingMs = null } = counted ?? {};

@@ -108,7 +108,7 @@ export async function isBeyondEnd(log: RlogClient, seq: number): Promise<boolean
 
 /**
  * Returns the consumer as the master lists it, and asks again while that makes its lag more exact. Returns
- * null if the list lacks the consumer, or the grant does not permit the list.
+ * null if the list lacks the consumer, or the grant does not cover its input.
  */
 export async function countedConsumer(log: RlogClient, name: string): Promise<ConsumerInfo | null> {
   for (let listings = 1; ; listings += 1) {
@@ -120,7 +120,7 @@ export async function countedConsumer(log: RlogClient, name: string): Promise<Co
 
 /**
  * Returns a consumer's input from the list of consumers, where it survives a trim of the position entry.
- * Returns null if the list lacks the input, or the grant does not permit the list.
+ * Returns null if the list lacks the input, or the grant does not cover it.
  */
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
   const input = (await listedConsumer(log, name))?.input;
@@ -130,7 +130,12 @@ export async function keptInput(log: RlogClient, name: string): Promise<Input | 
 /** `log.consumers()` is not used, because it fails if the list is incomplete, even if it has this name. */
 async function listedConsumer(log: RlogClient, name: string): Promise<ConsumerInfo | null> {
   try {
-    const listed = await log.call<ConsumerInfo[]>('GET', '/consumers?linearizable=true');
+    const path = '/consumers?linearizable=true';
+    const listed = await log.call<ConsumerInfo[]>('GET', `${path}&name=${encodeURIComponent(name)}`).catch((error) => {
+      // A master of 0.9.0 does not know `name`.
+      if (isRefusal(error, 'invalid-request')) return log.call<ConsumerInfo[]>('GET', path);
+      throw error;
+    });
     return listed.find((each) => each.name === name) ?? null;
   } catch (error) {
     if (isRefusal(error, 'not-permitted')) return null;

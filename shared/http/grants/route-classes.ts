@@ -25,6 +25,7 @@ const CLASSES: Readonly<Record<string, RouteClass>> = {
   'GET /readyz': 'any',
 
   'POST /messages': 'by-stream',
+  'GET /consumers': 'by-stream',
   'GET /messages': 'by-stream',
   'GET /messages/:seq': 'by-stream',
   'GET /messages/:seq/history': 'by-stream',
@@ -36,7 +37,6 @@ const CLASSES: Readonly<Record<string, RouteClass>> = {
   'DELETE /leases/:name': 'by-stream',
 
   'GET /backup': 'whole-log',
-  'GET /consumers': 'whole-log',
   'GET /faults': 'whole-log',
   'GET /members': 'whole-log',
   'GET /members/:id': 'whole-log',

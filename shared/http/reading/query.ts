@@ -100,19 +100,26 @@ export const STREAM_QUERY = READING_QUERY.pick({
   log: true,
 });
 
-/** The query of `GET /consumers`. */
-export const CONSUMERS_QUERY = STREAM_QUERY.extend({
+const LIST_QUERY = STREAM_QUERY.extend({
   committed: booleanParameter
     .refine((value) => value, 'must be true: a list describes a commit')
     .default(true)
     .describe('Always true: a list describes a commit.'),
 });
 
+/** The query of `GET /consumers`. */
+export const CONSUMERS_QUERY = LIST_QUERY.extend({
+  name: streamField
+    .nullable()
+    .default(null)
+    .describe('Only this consumer. A grant must read the stream of this name, and the input.'),
+});
+
 /** The maximum number of streams in a page of `GET /streams`. A full page is about 1 MB. */
 export const STREAMS_LIMIT_MAX = 10_000;
 
 /** The query of `GET /streams`. */
-export const STREAMS_QUERY = CONSUMERS_QUERY.extend({
+export const STREAMS_QUERY = LIST_QUERY.extend({
   prefix: prefixesField.default([]).describe(`Only the streams whose name begins with this. ${REPEATABLE}`),
   limit: wholeNumber(1)
     .default(100)

@@ -18,6 +18,7 @@ import { permitRead } from '#http/grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { parseQuery, queryIn, readsQuery } from '#http/query';
 import { JSON_CONTENT_TYPE } from '#http/text-response';
+import { prefixesOf } from '#protocol/consumer-input';
 import { tokenAt, tokenText } from '#protocol/resume-token';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setFilterCount, setHeaders } from '../headers';
@@ -152,7 +153,9 @@ async function sendConsumers(
   attempt = 1,
 ): Promise<void> {
   const { reader, stopping } = parts;
-  const query = { ...EVERYTHING, ...parsed(ctx, CONSUMERS_QUERY) };
+  const { name, ...asked } = parsed(ctx, CONSUMERS_QUERY);
+  permitRead(ctx, { stream: name });
+  const query = { ...EVERYTHING, ...asked };
   const read = parts.reads.of(ctx);
   read.admit();
   await search.advance(SEARCH_WAIT_MS);
@@ -160,7 +163,8 @@ async function sendConsumers(
   const isIntact = pinHistory(reader, position.commit);
   const unsearchedCount = search.left;
   const produce = async () => {
-    const list = await consumers.list(windowOf(position, query), read);
+    const all = await consumers.list(windowOf(position, query), read);
+    const list = name === null ? all : all.filter((each) => each.name === name);
     // The first piece is the whole body of a short list. A longer list is serialised piece by piece while it
     // is sent, so only one piece of its text is charged.
     return { list, firstPiece: jsonOf(list.slice(0, PIECE_ITEMS)) };
@@ -170,6 +174,9 @@ async function sendConsumers(
     (each) => new Charge(each.firstPiece.length + each.list.length * ITEM_BYTES),
   );
   if (!isIntact()) throw interrupted(stopping);
+  // A lag reveals how many entries the input has. An unknown input counts as the whole log.
+  if (name !== null)
+    for (const { input } of list) permitRead(ctx, { stream: input?.stream ?? null, prefix: prefixesOf(input ?? {}) });
   // Once a trim has passed the list's commit, the index cannot tell the streams' versions at that commit. The
   // list of the last attempt is sent even so.
   if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)

@@ -136,13 +136,25 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
   expect(JSON.parse((await rlog('shipping', 'consumer shipping.worker --json')).out)).toMatchObject({
     position: 0,
     input: INPUT,
-    lag: null,
+    lag: 1,
   });
   await log.ask('api', 'POST /log/trim', { before: (await shipping.append('m', { stream: 'shipping.1' })).seq });
   const unknownInput = { code: 0, complaints: expect.stringContaining('this token may not read it') };
   expect(await rlog('shipping', 'consumer rewind shipping.worker --to oldest --yes')).toMatchObject(unknownInput);
   expect(await rlog('shipping', 'consumer shipping.worker')).toMatchObject({ code: 0 });
   expect(await rlog('shipping', 'consumer retire shipping.worker --yes')).toMatchObject({ code: 0 });
+});
+
+test("a consumer's lag is shown only to a grant that reads its stream and its input", async () => {
+  const api = log.clientOf('api');
+  const inputs = { 'shipping.own': INPUT, 'shipping.cards': { stream: 'orders.card-1' }, 'shipping.all': {} };
+  for (const [stream, input] of Object.entries({ ...inputs, 'orders.mailer': INPUT }))
+    await api.append(JSON.stringify(input), { stream, expectedVersion: 0, position: 0 });
+  const listed = (name) => shipping.call('GET', `/consumers?name=${name}`);
+  expect(await listed('shipping.own')).toMatchObject([{ name: 'shipping.own', lag: 1 }]);
+  expect(await listed('shipping.none')).toEqual([]);
+  for (const name of ['shipping.cards', 'shipping.all', 'orders.mailer'])
+    await expect(listed(name)).rejects.toMatchObject({ kind: 'not-permitted' });
 });
 
 test('rlog finds nothing to repeat only in an input that the grant may read', async () => {
