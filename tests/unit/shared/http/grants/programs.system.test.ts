@@ -139,8 +139,9 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
     lag: 1,
   });
   await log.ask('api', 'POST /log/trim', { before: (await shipping.append('m', { stream: 'shipping.1' })).seq });
-  const unknownInput = { code: 0, complaints: expect.stringContaining('this token may not read it') };
-  expect(await rlog('shipping', 'consumer rewind shipping.worker --to oldest --yes')).toMatchObject(unknownInput);
+  // The trim has removed the position entries, but the node still knows the input.
+  const knownInput = { code: 0, complaints: '' };
+  expect(await rlog('shipping', 'consumer rewind shipping.worker --to oldest --yes')).toMatchObject(knownInput);
   expect(await rlog('shipping', 'consumer shipping.worker')).toMatchObject({ code: 0 });
   expect(await rlog('shipping', 'consumer retire shipping.worker --yes')).toMatchObject({ code: 0 });
 });
