@@ -47,7 +47,7 @@ export function compileModules(root: string): void {
  * @throws Error with the complaints of esbuild
  */
 export function bundleClient(root: string): void {
-  const sources = ['packages/client', 'shared/process/nearest.ts', 'package-lock.json'];
+  const sources = ['packages/client', 'package-lock.json'];
   const outfile = 'dist/packages/client/browser.mjs';
   bundle(root, { sources, entry: 'packages/client/index.ts', outfile }, ES_MODULE);
 }
@@ -57,7 +57,7 @@ export function bundleClient(root: string): void {
  * @throws Error with the complaints of esbuild
  */
 export function bundleEmmett(root: string): void {
-  const sources = ['packages/emmett', 'packages/client', 'shared/process/nearest.ts'];
+  const sources = ['packages/emmett', 'packages/client'];
   const files = { sources, entry: 'packages/emmett/event-store.ts', outfile: 'dist/packages/emmett/event-store.mjs' };
   bundle(root, files, { ...ES_MODULE, external: ['@event-driven-io/emmett'] });
 }

@@ -5,7 +5,6 @@
  */
 
 import type { z } from 'zod';
-import { nearestName } from '#process/nearest';
 import type { RequestFault } from './problem';
 
 function namesOf(schema: z.ZodObject): readonly string[] {
@@ -49,15 +48,13 @@ const NAME_LENGTH_MAX = 80;
 export function unknownNames(names: readonly string[], known: readonly string[]): readonly RequestFault[] {
   const faults = names.slice(0, NAMES_SHOWN_MAX).map((name) => ({
     path: name.length > NAME_LENGTH_MAX ? `${name.slice(0, NAME_LENGTH_MAX)}…` : name,
-    message: unknownNameMessage(name, known),
+    message: unknownNameMessage(known),
   }));
   const more = names.length - faults.length;
   return more > 0 ? [...faults, { path: '', message: `${more} more names are not known` }] : faults;
 }
 
 /** Returns the message for an unknown name. The client sees the message after that name. */
-function unknownNameMessage(name: string, known: readonly string[]): string {
-  const near = nearestName(name, known);
-  if (near !== null) return `did you mean ${near}?`;
+function unknownNameMessage(known: readonly string[]): string {
   return known.length === 0 ? 'not known; none is accepted here' : `not known; known here: ${known.join(', ')}`;
 }

@@ -1,5 +1,6 @@
 /**
- * Finds the known name that a user probably meant, for "did you mean …?" hints. Names are compared by their
+ * Detects a misspelt name where unknown names must be allowed, as among environment variables and AMQP
+ * headers. Otherwise a misspelt token or condition would be ignored in silence. Names are compared by their
  * Levenshtein distance: the number of characters that must be inserted, deleted or replaced.
  */
 

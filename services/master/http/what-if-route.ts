@@ -3,7 +3,6 @@ import type Router from '@koa/router';
 import { z } from 'zod';
 import { invalidRequest, type RequestFault, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery, singleParameter } from '#http/query';
-import { nearestName } from '#process/nearest';
 import { refusedProblem } from '../appends/answer';
 import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
@@ -37,9 +36,6 @@ export function addWhatIfRoute(
 
 function unknownNodes(names: readonly string[], nodes: readonly string[]): readonly RequestFault[] {
   const unknown = names.filter((name) => !nodes.includes(name));
-  return unknown.map((name) => {
-    const near = nearestName(name, nodes);
-    const hint = near === null ? `its nodes are ${nodes.join(', ')}` : `did you mean ${near}?`;
-    return { path: 'lose', message: `"${name}" is not a node of this log; ${hint}` };
-  });
+  const known = `its nodes are ${nodes.join(', ')}`;
+  return unknown.map((name) => ({ path: 'lose', message: `"${name}" is not a node of this log; ${known}` }));
 }

@@ -8,7 +8,6 @@
  */
 import { parseArgs } from 'node:util';
 import type { z } from 'zod';
-import { nearestName } from '../nearest';
 import { flagField } from '../setting-fields';
 import { ConfigError, type Environment, readSettings, type SettingFault, type SettingRelation } from '../settings';
 
@@ -269,13 +268,10 @@ interface OptionToken {
 /** The start of the fault for an unknown option. Such faults are recognised by this prefix. */
 const UNKNOWN = 'unknown option';
 
-function faultOf(program: UntypedProgram, name: string, { rawName, value, inlineValue }: OptionToken): string | null {
+function faultOf(program: UntypedProgram, name: string, { value, inlineValue }: OptionToken): string | null {
   if (name === HELP.name) return value === undefined ? null : 'takes no value';
   const known = optionOf(program, name);
-  if (known === undefined) {
-    const near = nearestName(rawName, [...Object.keys(program.options), HELP.name]);
-    return near === null ? UNKNOWN : `${UNKNOWN}; did you mean ${near}?`;
-  }
+  if (known === undefined) return UNKNOWN;
   if (known.shows === null) return value === undefined ? null : 'takes no value';
   const isValueAnotherOption = inlineValue === false && value?.startsWith('--');
   const isMissing = value === undefined || value === '' || isValueAnotherOption;
@@ -300,9 +296,8 @@ function isUnknownLetter({ options }: UntypedProgram, rawName: string): boolean 
 function unknownLetterFault(program: UntypedProgram, word: string): SettingFault {
   const isNumberOrWord = /^-(?:\d|..)/s.test(word);
   const mayBeOperand = program.operands !== undefined && isNumberOrWord;
-  const fault = faultOf(program, word, { rawName: word }) ?? UNKNOWN;
   const advice = ' (if it is not an option, move it to the end and put -- before it)';
-  return { variable: word, message: mayBeOperand ? fault + advice : fault };
+  return { variable: word, message: mayBeOperand ? UNKNOWN + advice : UNKNOWN };
 }
 
 function operandFaults(
@@ -315,10 +310,7 @@ function operandFaults(
   return isRight ? [] : [{ variable: '', message: operands.rule }];
 }
 
-/**
- * Formats a fault as a line, such as "unknown option --minuts; did you mean --minutes?" or "--port needs a
- * value".
- */
+/** Formats a fault as a line, such as "unknown option --minuts" or "--port needs a value". */
 function sentenceOf({ variable, message }: SettingFault): string {
   if (message.startsWith(UNKNOWN)) return message.replace(UNKNOWN, `${UNKNOWN} ${variable}`);
   return variable === '' ? message : `${variable} ${message}`;

@@ -21,7 +21,7 @@ it(
     const late = await post('/messages?w=3&timeoutMs=200');
     expect(late.json()).toMatchObject({ status: 504, stored: true, w: 3, committed: expect.any(Boolean) });
     const misspelt = await post('/messages?w=3&timeoutMS=200');
-    expect(misspelt.json().detail).toBe('timeoutMS: did you mean timeoutMs?');
+    expect(misspelt.json().detail).toMatch(/^timeoutMS: not known; known here: .*timeoutMs/);
     expect((await master.entries()).length).toBe(2);
   }),
 );

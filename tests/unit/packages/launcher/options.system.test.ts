@@ -124,7 +124,7 @@ describe('options that cannot be used', () => {
   });
 
   it('--no-memory is not known, though memory is', () => {
-    expect(faultsOf(['--no-memory'])).toEqual({ '--no-memory': 'unknown option; did you mean --memory?' });
+    expect(faultsOf(['--no-memory'])).toEqual({ '--no-memory': 'unknown option' });
   });
 });
 

@@ -62,10 +62,9 @@ test.each([
   ['/messages?minseq=3', 'minseq', 'minSeq'],
   ['/messages/1?logg=x', 'logg', 'log'],
   ['/messages/1/replication?timeout=1', 'timeout', 'timeoutMs'],
-])('GET %s is told the name that was meant', async (path, typed, meant) => {
+])('GET %s is told the known names', async (path, typed, meant) => {
   const answer = await services.master.ask({ path });
-  expect(faults(answer)).toEqual([{ path: typed, message: `did you mean ${meant}?` }]);
-  expect(answer.json().detail).toBe(`${typed}: did you mean ${meant}?`);
+  expect(faults(answer)).toEqual([{ path: typed, message: expect.stringMatching(`known here: .*\\b${meant}\\b`) }]);
 });
 
 test('unknown names and wrong values are told at once', async () => {
@@ -78,14 +77,9 @@ test('unknown names and wrong values are told at once', async () => {
 });
 
 test.each([
-  [
-    'POST',
-    '/messages',
-    { message: 'm', timeoutMS: 5, colour: 1 },
-    ['timeoutMS: did you mean timeoutMs?', 'colour: not'],
-  ],
-  ['POST', '/members', { id: 'a', Id: 'b' }, ['Id: did you mean id?']],
-  ['POST', '/members/force', { logs: 'rlog' }, ['log: must be', 'logs: did you mean log?']],
+  ['POST', '/messages', { message: 'm', timeoutMS: 5, colour: 1 }, ['timeoutMS: not known', 'colour: not']],
+  ['POST', '/members', { id: 'a', Id: 'b' }, ['Id: not known']],
+  ['POST', '/members/force', { logs: 'rlog' }, ['log: must be', 'logs: not known']],
 ])('%s %s with the body %j names every unknown member', async (method, path, body, said) => {
   const answer = await services.master.send(method, path, body);
   expect(answer.status).toBe(400);
@@ -93,9 +87,9 @@ test.each([
   expect(master.requests).toEqual([]);
 });
 
-test('a fault setting that is misspelt is told the one that was meant, and nothing is changed', async () => {
+test('a fault setting that is misspelt is told the known ones, and nothing is changed', async () => {
   const answer = await services.secondary.send('PUT', '/faults', { delayMs: 5, droprate: 1 });
-  expect(faults(answer)).toEqual([{ path: 'droprate', message: 'did you mean dropRate?' }]);
+  expect(faults(answer)).toEqual([{ path: 'droprate', message: expect.stringContaining('dropRate') }]);
   expect((await services.secondary.ask({ path: '/faults' })).json()).toMatchObject({ delayMs: 0 });
 });
 

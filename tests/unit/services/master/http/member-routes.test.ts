@@ -160,8 +160,8 @@ describe('what if nodes were lost', () => {
   test.each([
     ['', 'lose: must be given once'],
     ['?lose=', 'lose: "" is not a node of this log; its nodes are master, secondary-1'],
-    ['?lose=secondary1', 'lose: "secondary1" is not a node of this log; did you mean secondary-1?'],
-    ['?loose=master', 'lose: must be given once; loose: did you mean lose?'],
+    ['?lose=secondary1', 'lose: "secondary1" is not a node of this log; its nodes are master, secondary-1'],
+    ['?loose=master', 'lose: must be given once; loose: not known; known here: lose'],
   ])('%s is refused', async (query, detail) => {
     const answer = await ask(query);
     expect(answer.status).toBe(400);

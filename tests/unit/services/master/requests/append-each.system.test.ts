@@ -198,7 +198,7 @@ describe('a line of a request with atomic=false', () => {
     expect(answers.filter(({ stored }) => stored === false)).toHaveLength(6);
     expect(answers[4]).toMatchObject({
       type: '/problems/invalid-request',
-      detail: 'message: must be given; mesage: did you mean message?',
+      detail: expect.stringContaining('message: must be given; mesage: not known'),
     });
     expect(await messages()).toEqual(bad.map((_, at) => `good ${at}`));
   });

@@ -60,10 +60,7 @@ test.each([[['--help']], [['-h']], [['--bogus', '-h']]])('%j asks for help, what
 });
 
 test.each([
-  [['--minuts', '3'], /^unknown option --minuts; did you mean --minutes\?$/m],
-  [['--minutes3'], /^unknown option --minutes3; did you mean --minutes\?$/m],
-  [['--min'], /^unknown option --min; did you mean --minutes\?$/m],
-  [['--no-biuld'], /^unknown option --no-biuld; did you mean --no-build\?$/m],
+  [['--minuts', '3'], /^unknown option --minuts$/m],
   [['--colour'], /^unknown option --colour$/m],
   [['-q'], /^unknown option -q$/m],
   [['--no-minutes'], /^unknown option --no-minutes/m],
@@ -82,7 +79,7 @@ test('all faults are told at once', () => {
 });
 
 test('what follows an unknown option is not another fault', () => {
-  expect(faultsOf('--minuts', '3')).toBe('unknown option --minuts; did you mean --minutes?');
+  expect(faultsOf('--minuts', '3')).toBe('unknown option --minuts');
 });
 
 test('operands are counted; what follows "--" is apart', () => {

@@ -45,7 +45,7 @@ test.each([
   ['bytes that are no text', { messageId: 'a' }, Buffer.of(0xff), 'the body is not UTF-8'],
   ['w that is no concern', { messageId: 'a', headers: { w: 0 } }, 'text', 'w: must be a whole number'],
   ['w that is a table', { messageId: 'a', headers: { w: { toString: 1 } } }, 'text', 'w: must be a whole number'],
-  ['a misspelt header', { messageId: 'a', headers: { timeoutMS: 5 } }, 'text', 'timeoutMS: did you mean timeoutMs?'],
+  ['a misspelt header', { messageId: 'a', headers: { timeoutMS: 5 } }, 'text', 'timeoutMS: not known'],
   [
     'an answer for a queue of the log',
     { messageId: 'a', replyTo: 'rlog.replies' },
@@ -90,7 +90,7 @@ test.each([
   [{ 'rlog-headers': 'k=v' }, 'rlog-headers: must be an object'],
   [{ 'rlog-expected-version': 1 }, 'rlog-expected-version: needs rlog-stream'],
   [{ 'rlog-stream': 's', 'rlog-expected-version': '' }, 'rlog-expected-version: must be a whole number'],
-  [{ 'Rlog-Stream': 's' }, 'Rlog-Stream: did you mean rlog-stream?'],
+  [{ 'Rlog-Stream': 's' }, 'Rlog-Stream: not known'],
   [{ 'rlog-tenant': 's' }, 'rlog-tenant: not known'],
 ])('the headers %j are refused by name', (headers, detail) => {
   expect(read({ messageId: 'a', headers })).toMatchObject({

@@ -75,8 +75,8 @@ describe('a request with atomic=false', () => {
     ['?atomic=no', 'atomic: must be true, false or lines'],
     ['?atomic=', 'atomic: must be true, false or lines'],
     ['?atomic=false&atomic=false', 'atomic: must be true, false or lines'],
-    ['?atomc=false', 'atomc: did you mean atomic?'],
-    ['?atomic=false&timeoutMS=5', 'timeoutMS: did you mean timeoutMs?'],
+    ['?atomc=false', 'atomc: not known; known here: w, timeoutMs, expectedSeq, atomic'],
+    ['?atomic=false&timeoutMS=5', 'timeoutMS: not known; known here: w, timeoutMs, expectedSeq, atomic'],
     ['?atomic=false&w=0', 'w: must be a whole number of 1 or more, "majority" or "all"'],
     ['?atomic=false&id=x', 'id: not known; known here: w, timeoutMs, expectedSeq, atomic'],
     [
