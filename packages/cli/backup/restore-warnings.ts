@@ -7,16 +7,10 @@
  * message and headers from its line.
  */
 import { keptEntries } from '#protocol/entry';
-import type { Control } from '#protocol/record';
 import type { Restored } from '#storage/backup/restore';
 import { entryCount } from '../output';
 
-const CONTROL_NAMES: Readonly<Record<Control['control'], string>> = {
-  trim: 'a trim',
-  format: 'an upgrade',
-  members: 'a change of members',
-  epoch: 'an election',
-};
+const CONTROL_NAMES = { trim: 'a trim', members: 'a change of members' } as const;
 
 /** Returns one warning for each difference. */
 export function restoreWarnings({ last, omitted, deviations, erased }: Restored): readonly string[] {

@@ -3,7 +3,7 @@
  * `rlog restore --until` can warn the operator. For example, a trim between the point and the backup may have
  * removed entries.
  */
-import type { Control, TrimControl } from '#protocol/record';
+import type { TrimControl } from '#protocol/record';
 import type { BackupFile } from './file';
 import { RestoreRefused } from './filling';
 import type { RestorePoint } from './restore-point';
@@ -25,7 +25,7 @@ export interface Deviations {
   /**
    * The kinds of control records that were left out, although they may precede the point (restore-point.ts).
    */
-  readonly undated?: readonly Control['control'][];
+  readonly undated?: readonly ('trim' | 'members')[];
   /**
    * Set if the backups end before the point. It has the seq of their last entry, and the time of the newest
    * backup.
