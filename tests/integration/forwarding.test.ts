@@ -49,8 +49,8 @@ test(
   }),
 );
 
-needing('the full Git history')('a master of 0.3.0 serves forwarded clients of both releases, and a long wait', () => {
-  const former = buildNodesOf('c9158b94');
+needing('the full Git history')('a master of 0.9.0 serves forwarded clients of both releases, and a long wait', () => {
+  const former = buildNodesOf('816ffadd');
   const FormerClient = buildClientBeside(former);
   return onCluster({ env: FORWARDING, distOf: (id) => (id === 'master' ? former : null) }, async (cluster) => {
     const master = await cluster.start();

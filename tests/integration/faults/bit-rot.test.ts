@@ -155,48 +155,23 @@ it(
   }),
 );
 
-needing('the full Git history')(
-  'a node repairs a record from nodes of release 0.4.0, and that release opens the folder afterwards',
-  () => {
-    const former = buildNodesOf('92c4f64e');
-    let isNew = true;
-    return onCluster({ distOf: (id) => (isNew && id === 'secondary-1' ? null : former) }, async (cluster) => {
-      await cluster.start();
-      await cluster.untilAllVote();
-      await fill(cluster);
-      const before = storeIdsOf(cluster);
-      await cluster.node('secondary-1').stop();
-      flipEntry(cluster.dataDirOf('secondary-1'), 300);
-      await untilWhole(await cluster.startSecondary('secondary-1'), 300);
-      expect(await rlog(cluster, 'backup', `${cluster.dataDirOf('master')}.backup`)).toMatchObject({ code: 0 });
-      for (const seq of ['100', '200']) expect(await rlog(cluster, 'trim', seq, '--yes')).toMatchObject({ code: 0 });
-      expect(await rlog(cluster, 'trim', '250', '--purge', '--yes')).toMatchObject({ code: 0 });
-      await cluster.node('secondary-1').stop();
-      expect(saved(cluster, 'secondary-1', 'base.json').outline.controls.length).toBeGreaterThan(2);
-      isNew = false;
-      const older = await cluster.startSecondary('secondary-1');
-      await untilWhole(older, 300);
-      expect(await appended(cluster, { message: 'after', id: 'after' })).toMatchObject({ seq: ENTRIES + 1 });
-      expect(await rlog(cluster, 'trim', '1002', '--purge', '--yes')).toMatchObject({ code: 0 });
-      expect(await appended(cluster, { message: 'last', id: 'last' })).toMatchObject({ seq: ENTRIES + 2 });
-      // This base has superseded trims, and the older release has to count them.
-      isNew = true;
-      await older.stop();
-      await cluster.startSecondary('secondary-1');
-      expect(await rlog(cluster, 'trim', '1003', '--purge', '--yes')).toMatchObject({ code: 0 });
-      await cluster.node('secondary-1').stop();
-      expect(saved(cluster, 'secondary-1', 'base.json').outline.controls).toContainEqual({
-        index: expect.any(Number),
-        control: {},
-      });
-      isNew = false;
-      await cluster.startSecondary('secondary-1');
-      expect(await appended(cluster, { message: '<1003>', id: 'again' })).toMatchObject({ seq: ENTRIES + 3 });
-      await untilWhole(cluster.node('secondary-1'), ENTRIES + 3);
-      expect(storeIdsOf(cluster)).toEqual(before);
-    })();
-  },
-);
+needing('the full Git history')('nodes of this release and of 0.9.0 repair records from each other', () => {
+  const former = buildNodesOf('816ffadd');
+  const distOf = (id: string) => (id === 'secondary-1' ? former : null);
+  return onCluster({ secondaries: ['secondary-1'], distOf }, async (cluster) => {
+    const ids = ['master', 'secondary-1'];
+    await cluster.start();
+    await fill(cluster, { ids });
+    const before = storeIdsOf(cluster, ids);
+    await cluster.node('secondary-1').stop();
+    flipEntry(cluster.dataDirOf('secondary-1'), 300);
+    await untilWhole(await cluster.startSecondary('secondary-1'), 300);
+    await cluster.master.stop();
+    flipEntry(cluster.dataDirOf('master'), 400);
+    await untilWhole(await cluster.startMaster(), 400);
+    expect(storeIdsOf(cluster, ids)).toEqual(before);
+  })();
+});
 
 it(
   "the master's index of trimmed entries comes from the intact node, while another one is wiped",

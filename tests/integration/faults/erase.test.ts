@@ -106,14 +106,14 @@ it(
   }),
 );
 
-needing('the full Git history')('nodes of 0.4.0 replicate an erased log, and an old folder stays out', () => {
+needing('the full Git history')('nodes of 0.9.0 replicate an erased log, and an old folder stays out', () => {
   let dist = null;
   return onCluster({ distOf: () => dist }, async (cluster) => {
     const master = await cluster.start();
     const [log, backup] = [new RlogClient({ urls: [master.url] }), cluster.dataDirOf('backup')];
     await log.append(SECRET, { stream: 'user', w: 'all' });
     await rlog(master, 'backup', backup);
-    dist = buildNodesOf('92c4f64e');
+    dist = buildNodesOf('816ffadd');
     const LOG_ID = await replaceLog(cluster, backup, '--erase-stream', 'user');
     await log.append('next', { stream: 'user', expectedVersion: 1, w: 'all' });
     expect(await cluster.agreed(2)).toMatchObject([

@@ -262,24 +262,19 @@ it(
   }),
 );
 
-needing('the full Git history')(
-  'a force keeps the atomic append that 0.5.0 has truncated, and 0.5.0 opens the folder again',
-  () => {
-    let dist: string | null = buildNodesOf('f943f7ec');
-    return onCluster({ ...SOLE, distOf: () => dist }, async (cluster) => {
-      await crashed(cluster, ['master']);
-      flipEntry(cluster.dataDirOf('master'), 350);
-      await (await cluster.startMaster()).stop();
-      const former = dist;
-      dist = null;
-      expect(await rlog([await cluster.startMaster()], 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
-      await cluster.master.stop();
-      expect(seqsIn(await inspected(cluster, 'master'))).toEqual(allBut(350));
-      dist = former;
-      expect((await (await cluster.start()).post({ message: 'm', stream: 's-0' })).json()).toMatchObject({
-        seq: 301,
-        version: 61,
-      });
-    })();
-  },
-);
+needing('the full Git history')('a force keeps the atomic append that 0.5.0 has truncated', () => {
+  let dist: string | null = buildNodesOf('f943f7ec');
+  return onCluster({ ...SOLE, distOf: () => dist }, async (cluster) => {
+    await crashed(cluster, ['master']);
+    flipEntry(cluster.dataDirOf('master'), 350);
+    await (await cluster.startMaster()).stop();
+    dist = null;
+    expect(await rlog([await cluster.startMaster()], 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
+    await cluster.master.stop();
+    expect(seqsIn(await inspected(cluster, 'master'))).toEqual(allBut(350));
+    expect((await (await cluster.start()).post({ message: 'm', stream: 's-0' })).json()).toMatchObject({
+      seq: 301,
+      version: 61,
+    });
+  })();
+});

@@ -1,27 +1,18 @@
-/** Upgrades from earlier versions, which are built from the history of this repository. */
+/** Upgrades from earlier releases, which are built from the history of this repository. */
 
-import { rmSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { RlogClient } from '#client/client';
-import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
-import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
+import { buildCliBeside, buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const RELEASE_0_1 = '8ae4093';
-const RELEASE_0_2 = '4f3fc41';
-const RELEASE_0_3 = 'c9158b94';
-const RELEASE_0_4 = '92c4f64e';
-const RELEASE_0_5 = 'f943f7ec';
-const RELEASE_0_6 = '6e71cdae';
-const RELEASE_0_7 = 'e1d63d89';
-const RELEASE_0_8 = '2e1bf778';
 const RELEASE_0_9 = '816ffadd';
-const RELEASES_BETWEEN = [RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8];
-/** The last commit whose nodes do not support trims. */
-const BEFORE_TRIMS = '401ab62d4';
 /** Unpaced, the load takes a whole core while the test waits for a restart. */
 const APPEND_INTERVAL_MS = 25;
 
@@ -79,15 +70,6 @@ async function restart(cluster: RealCluster, id: string, signal: 'SIGTERM' | 'SI
   await (id === 'master' ? cluster.startMaster(env) : cluster.startSecondary(id, env));
 }
 
-function trim(master: RealNode, before: number) {
-  const headers = { 'Content-Type': 'application/json' };
-  return master.ask({ method: 'POST', path: '/log/trim', headers, body: JSON.stringify({ before }) });
-}
-
-function rlogUpgrade(node: RealNode) {
-  return runRlog(['upgrade'], { environment: { RLOG_URL: node.url } });
-}
-
 /** Appends while `work` runs, then expects every append once, in order, on all nodes. */
 async function underLoad(cluster: RealCluster, work: () => Promise<void>): Promise<void> {
   const client = new RlogClient({ urls: cluster.nodes.map(({ url }) => url), retryMs: 60_000 });
@@ -135,51 +117,45 @@ async function expectStreamsAndOldClient(cluster: RealCluster, OldClient: typeof
   expect(tailed).toEqual(read);
 }
 
-async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
-  const { master } = cluster;
-  await cluster.node(id).stop();
-  upgraded.delete(id);
-  const refused = cluster.spawnSecondary(id);
-  await refused.line('that the store is too new', (line) => /format 3/.test(JSON.stringify(line)));
-  expect((await refused.exited).code).toBeGreaterThan(0);
-  rmSync(cluster.dataDirOf(id), { recursive: true });
-  const old = await cluster.startSecondary(id);
-  await eventually('the master lists the old node', async () => {
-    const warning = expect.stringContaining('LOG_FORMAT=2');
-    expect(await master.health()).toMatchObject({ status: 'degraded', outdated: [id], quorum: { alive: 2 }, warning });
-  });
-  expect((await master.post({ message: 'fenced', w: 2 })).json().acks).toEqual(['master', 'secondary-1']);
-  expect((await old.get('/messages')).text).not.toContain('debit');
-  const warnings = async () => (await runRlog(['status', '--url', master.url], {})).complaints;
-  expect(await warnings()).toContain(`${id} is outdated and replicates nothing: install the master's release there`);
-  await exchange(cluster, id);
-  await cluster.agreed((await master.health()).head);
-  expect(await warnings()).not.toContain('outdated');
-  expect(await master.health()).not.toHaveProperty('outdated');
+/** Runs the `rlog` of the release that `buildNodesOf` has built, and resolves with its output. */
+function rlogBeside(dist: string, { url }: RealNode): (...args: string[]) => Promise<string> {
+  const [program, env] = [buildCliBeside(dist), { RLOG_URL: url }];
+  return async (...args) => (await promisify(execFile)(process.execPath, [program, ...args], { env })).stdout;
 }
 
-it.each([...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_9])(
-  'a cluster of %s is upgraded under load, and can roll back',
-  (commit) =>
-    onClusterOf(commit, async (cluster, former) => {
+const formatsOf = (cluster: RealCluster) =>
+  Promise.all(cluster.nodes.map(async (node) => (await node.health<{ format: number }>()).format));
+
+it.each([2, 3])('a cluster of 0.9.0 with LOG_FORMAT=%i is rolled forward and back under load', (format) =>
+  onClusterOf(
+    RELEASE_0_9,
+    async (cluster, former) => {
       await cluster.start();
       await underLoad(cluster, async () => {
-        await exchange(cluster, 'secondary-1');
+        // A secondary raises the format of its store, but only a master migrates the log.
+        for (const to of ['new', 'old', 'new'] as const) await exchange(cluster, 'secondary-1', to);
+        await expectReplication(cluster.master);
+        expect(await formatsOf(cluster)).toEqual([format, format, format]);
         await expectReplication(await exchange(cluster, 'master'));
-        await expectReplication(await exchange(cluster, 'master', 'old'));
-        const master = await exchange(cluster, 'master');
+        expect(await formatsOf(cluster)).toEqual([3, 3, 3]);
         await exchange(cluster, 'secondary-2');
-        await expectReplication(master);
+        await expectReplication(cluster.master);
+        for (const id of ['master', 'secondary-1', 'secondary-2']) {
+          await exchange(cluster, id, 'old');
+          await expectReplication(cluster.master);
+        }
       });
       await expectStreamsAndOldClient(cluster, buildClientBeside(former));
-    })(),
+    },
+    { LOG_FORMAT: `${format}` },
+  )(),
 );
 
-it.each([RELEASE_0_2, ...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_9])(
-  'promotable nodes of %s are upgraded under load, and fail over in every mix',
-  (commit) =>
+it.each([2, 3])(
+  'promotable nodes of 0.9.0 with LOG_FORMAT=%i are upgraded under load, and fail over in every mix',
+  (format) =>
     onClusterOf(
-      commit,
+      RELEASE_0_9,
       async (cluster) => {
         await cluster.start();
         await underLoad(cluster, async () => {
@@ -193,51 +169,51 @@ it.each([RELEASE_0_2, ...beyondCiSample(...RELEASES_BETWEEN), RELEASE_0_9])(
           await untilAllFollow(cluster);
         });
       },
-      { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' },
+      { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2', LOG_FORMAT: `${format}` },
     )(),
 );
 
 it(
-  'a cluster of 0.2.0 is upgraded under load, can roll back until rlog upgrade, and fences old nodes after it',
-  onClusterOf(RELEASE_0_2, async (cluster, former) => {
-    await cluster.start();
-    await underLoad(cluster, async () => {
-      await exchange(cluster, 'secondary-1');
-      const mixed = await exchange(cluster, 'master');
-      await expectReplication(mixed);
-      expect(await rlogUpgrade(mixed)).toMatchObject({ code: 1, complaints: expect.stringContaining('secondary-2') });
-      expect((await mixed.post({ message: 'early', stream: 'a' })).json().type).toBe('/problems/not-upgraded');
-      await expectReplication(await exchange(cluster, 'master', 'old'));
-      const master = await exchange(cluster, 'master');
-      const last = await exchange(cluster, 'secondary-2');
-      await expectReplication(master);
-      expect(await master.health()).toMatchObject({ format: 2 });
-      expect(await rlogUpgrade(last)).toMatchObject({ code: 0, out: '3\n' });
-      await expectReplication(master);
-    });
-    await expectStreamsAndOldClient(cluster, buildClientBeside(former));
-    await expectFenced(cluster, 'secondary-2');
-    expect((await trim(cluster.master, 2)).json()).toEqual({ first: 2 });
-  }),
-);
+  'the rlog of 0.9.0 follows its manual on a migrated log, and 0.9.0 opens the new backups and checkpoints',
+  onClusterOf(
+    RELEASE_0_9,
+    async (cluster, former) => {
+      const fileOf = (name: string) => `${cluster.dataDirOf('master')}-${name}`;
+      const [events, whole, increment] = ['events.ndjson', 'whole.rlog', 'increment.rlog'].map(fileOf);
+      const rlog = rlogBeside(former, await cluster.start());
+      await rlog('append', 'before');
+      await rlog('backup', whole);
+      for (const { id } of cluster.nodes) await exchange(cluster, id);
+      await cluster.untilAllVote();
 
-it(
-  'clients go on while nodes are exchanged, and a log is trimmed once all of them know how',
-  onClusterOf(BEFORE_TRIMS, async (cluster) => {
-    await cluster.start();
-    await underLoad(cluster, async () => {
-      await exchange(cluster, 'secondary-1');
-      const master = await exchange(cluster, 'master');
-      await eventually('the upgraded secondary has said what it knows', async () => {
-        const refused = await trim(master, 2);
-        expect([refused.status, refused.json().nodes]).toEqual([409, ['secondary-2']]);
+      writeFileSync(events, '{"order":"order-1"}\n{"order":"order-2"}\n');
+      await rlog('import', '--raw', events, '--stream-field', 'order');
+      const again = await runRlog(['import', '--raw', events, '--stream-field', 'order', '--json'], {
+        environment: { RLOG_URL: cluster.master.url },
       });
-      await exchange(cluster, 'secondary-2');
-    });
-    await eventually('the master has heard the last one', async () => {
-      expect((await trim(cluster.master, 2)).json()).toEqual({ first: 2 });
-    });
-  }),
+      expect(JSON.parse(again.out)).toMatchObject({ entries: 2, repeated: 2 });
+      await cluster.master.post({ stream: 'mailer', expectedVersion: 0, position: 2, message: '{"prefix":"order-"}' });
+      expect(JSON.parse(await rlog('consumer', 'mailer', '--json'))).toMatchObject({ position: 2, lag: 1 });
+      expect((await rlog('list', '--prefix', 'order-')).trimEnd().split('\n')).toHaveLength(2);
+      expect(await rlog('status')).toContain('secondary-2');
+      await rlog('verify');
+      await rlog('backup', increment, '--since', whole);
+      expect(JSON.parse(await rlog('restore', whole, increment, '--data', fileOf('restored'), '--json'))).toMatchObject(
+        {
+          last: 4,
+        },
+      );
+
+      // Enough bytes follow the trim for a checkpoint at the stop.
+      await rlog('trim', '2', '--purge', '--yes');
+      for (const _ of [1, 2, 3]) await cluster.master.post({ message: 'x'.repeat(1_000_000), w: 'all' });
+      await exchange(cluster, 'master', 'old');
+      expect(readFileSync(`${cluster.dataDirOf('master')}/checkpoint.json`, 'utf8')).toContain('"format":4');
+      await cluster.agreed(6);
+      expect((await cluster.master.get('/streams/mailer')).json()).toMatchObject({ position: 2 });
+    },
+    { LOG_FORMAT: '2' },
+  ),
 );
 
 it(
@@ -249,41 +225,7 @@ it(
     for (const { id } of cluster.nodes) upgraded.add(id);
     const master = await cluster.start();
     expect((await master.post({ message: 'before', id: 'a', w: 3 })).status).toBe(200);
-    expect(await rlogUpgrade(master)).toMatchObject({ code: 0 });
     expect((await master.post({ message: 'after', stream: 's', w: 3 })).status).toBe(201);
     expect((await cluster.agreed(2)).map(({ message }) => message)).toEqual(['before', 'after']);
   }),
-);
-
-// A master of 0.2.0 ignores Rlog-Order, so overlapping requests can overtake each other there.
-it.each([
-  ['whole and once', RELEASE_0_2],
-  ['whole, once and in call order', RELEASE_0_3],
-])('concurrent bulk appends are stored %s at a master of %s', (_, commit) =>
-  onClusterOf(commit, async (cluster) => {
-    await cluster.start();
-    const client = new RlogClient({ urls: cluster.nodes.map(({ url }) => url), retryMs: 60_000 });
-    const sent: string[] = [];
-    const acknowledged: string[] = [];
-    const appendUnits = async () => {
-      const calls = Array.from({ length: 8 }, async () => {
-        const unit = [`a${sent.length}`, `b${sent.length}`] as const;
-        sent.push(...unit);
-        const { first, last } = await client.appendMany(unit, { w: 'majority' });
-        expect(last).toBe(first + 1);
-        [acknowledged[first - 1], acknowledged[last - 1]] = unit;
-      });
-      await Promise.all(calls);
-    };
-    await exchange(cluster, 'master');
-    await appendUnits();
-    expect(acknowledged).toEqual(sent);
-    await exchange(cluster, 'master', 'old');
-    await appendUnits();
-    await appendUnits();
-    const stored = (await cluster.agreed(sent.length)).map(({ message }) => message);
-    expect(stored).toEqual(acknowledged);
-    expect(stored.toSorted()).toEqual(sent.toSorted());
-    if (commit !== RELEASE_0_2) expect(stored).toEqual(sent);
-  })(),
 );

@@ -1,12 +1,10 @@
-/** Every node knows that a trim ended with positions: after restarts, snapshots and a restore, and beside older nodes. */
+/** Every node knows that a trim ended with positions: after restarts, snapshots and a restore. */
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealNode } from '#tests/support/real/cluster';
-import { buildNodesOf } from '#tests/support/real/release-build';
-import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const position = (expectedVersion: number) => ({ stream: 'mailer', expectedVersion, position: 0, message: '{}' });
@@ -43,12 +41,9 @@ test(
   }),
 );
 
-/** Release 0.3.0. Those before it cannot follow a log with positions at all. */
-const earlier = () => buildNodesOf('c9158b94');
-
-needing('the full Git history')(
-  "an operator's trim, which an earlier release follows and receives in a snapshot",
-  onCluster({ distOf: (id) => (id === 'secondary-1' ? earlier() : null) }, async (cluster) => {
+test(
+  "an operator's trim, which a node also receives in a snapshot",
+  onCluster({}, async (cluster) => {
     const master = await cluster.start();
     const log = new RlogClient({ urls: [master.url] });
     await log.appendMany(['input', position(0), position(1)], { w: 'all' });
@@ -57,16 +52,16 @@ needing('the full Git history')(
     await untilTrimmed(master, { first: 3, lastInput: 1 });
     await log.call('POST', '/log/trim', { before: 5 });
     await untilTrimmed(master, { first: 5, lastInput: 1 });
-    await untilTrimmed(cluster.node('secondary-1'), { first: 5 });
+    await untilTrimmed(cluster.node('secondary-1'), { first: 5, lastInput: 1 });
     await untilTrimmed(cluster.node('secondary-2'), { first: 5, lastInput: 1 });
 
     await log.appendMany([position(3)], { w: 'all' });
-    // The purge puts both records into the master's base. The older node does not confirm it.
-    await log.call('POST', '/log/trim', { before: 6, purge: true }, { timeoutMs: 2_000 }).catch(() => undefined);
+    // The purge puts both records into the master's base.
+    await log.call('POST', '/log/trim', { before: 6, purge: true });
     for (const id of cluster.secondaryIds) {
       await cluster.node(id).kill();
       rmSync(cluster.dataDirOf(id), { recursive: true });
-      await untilTrimmed(await cluster.startSecondary(id), { first: 6, ...(id === 'secondary-2' && { lastInput: 1 }) });
+      await untilTrimmed(await cluster.startSecondary(id), { first: 6, lastInput: 1 });
       await cluster.untilAllVote();
     }
     await log.append('last', { w: 'all' });

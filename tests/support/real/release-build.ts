@@ -36,12 +36,12 @@ export function buildNodesOf(commit: string): string {
 /** The client class of the commit whose nodes `buildNodesOf` has put into `dist`. */
 export function buildClientBeside(dist: string): typeof RlogClient {
   const outfile = join(dist, 'client.cjs');
-  const entryPoints = [firstThere(join(dist, '..'), 'packages/client/index.ts', 'services/client/index.ts')];
+  const entryPoints = ['packages/client/index.ts'];
   buildSync({ absWorkingDir: join(dist, '..'), entryPoints, outfile, bundle: true, platform: 'node' });
   return createRequire(outfile)(outfile).RlogClient;
 }
 
-/** The program `rlog` of that commit, for 0.7.0 and later. */
+/** The program `rlog` of that commit. */
 export function buildCliBeside(dist: string): string {
   const outfile = join(dist, 'packages/cli/main.js');
   const entryPoints = ['packages/cli/main.ts'];

@@ -247,7 +247,7 @@ describe('concurrent reads', () => {
     expect(await Promise.all([read('a'), read('b')])).toEqual([stored('a'), stored('b')]);
   });
 
-  test('ask a node of an earlier release for the route only once', async () => {
+  test('ask only once for the route if a proxy does not pass it', async () => {
     shared = async () => Response.json({ type: '/problems/not-found' }, { status: 404 });
     for (const _round of [1, 2]) await Promise.all([read('a'), read('b')]);
     expect(paths()).toEqual(['/stream-pages', ...Array(4).fill('/messages')]);
