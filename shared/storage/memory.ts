@@ -6,6 +6,7 @@
  * asynchronously.
  */
 import { randomBytes } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import type { EntryContent } from '#protocol/entry';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
@@ -15,7 +16,6 @@ import type { StreamPosting } from '#protocol/stream';
 import { StreamIndex, type StreamRange } from '#protocol/stream-index';
 import { ConsumerNames } from './consumer-names';
 import { type LogBase, NO_BASE } from './disk/format/base';
-import { crcOf } from './disk/format/crc';
 import { encodeGroup, FrameKind } from './disk/format/frame';
 import type { Found } from './disk/indexes/runs/postings';
 import { messageHashOf, textHashOf } from './disk/indexes/text-hash';
@@ -163,7 +163,7 @@ export class MemoryLogStore implements LogStore {
   private take(records: readonly LogRecord[]): void {
     const kinds = takeRecords(this.outline, records);
     records.forEach((record, at) => {
-      this.running.push(crcOf(record.bytes, 0, record.bytes.length, this.checksum));
+      this.running.push(crc32(record.bytes, this.checksum));
       this.records.push(record);
       this.streams.add(record);
       this.consumers.add(record);

@@ -13,8 +13,8 @@
  * bytes must yield it. A second CRC of the record alone would double the cost and detect nothing more. The
  * header has a CRC of its own, so that a damaged length is not mistaken for a file that ends too early.
  */
+import { crc32 } from 'node:zlib';
 import type { LogRecord } from '#protocol/record';
-import { crcOf, crcOfWords } from './crc';
 
 export const FRAME_HEADER_BYTES = 40;
 /** The offset of the running CRC, both in a frame header and in a segment header. */
@@ -68,14 +68,13 @@ export class Frame {
 
   /** Whether continuing `runningBefore` over the record's bytes yields `running`. */
   get isIntact(): boolean {
-    return crcOf(this.buffer, this.at + FRAME_HEADER_BYTES, this.at + this.size, this.runningBefore) === this.running;
+    return crc32(this.bytes, this.runningBefore) === this.running;
   }
 }
 
 const MAGIC = FRAME_MAGIC.readUInt32LE(0);
 const HIGH = 2 ** 32;
 const CHECKED_BYTES = 36;
-const CHECKED_WORDS = CHECKED_BYTES / 4;
 
 /**
  * Decodes the header at offset `at` into `into`, and returns false if it is not intact. The buffer must have
@@ -88,7 +87,7 @@ export function readFrameHeader(buffer: Buffer, at: number, into: Frame): boolea
   }
   const { view } = into;
   if (view.getUint32(at, true) !== MAGIC) return false;
-  if (view.getUint32(at + CHECKED_BYTES, true) !== crcOfWords(view, at, CHECKED_WORDS)) return false;
+  if (view.getUint32(at + CHECKED_BYTES, true) !== headerCrcAt(view, at)) return false;
   into.at = at;
   into.length = view.getUint32(at + 4, true);
   into.index = getUint48(view, at + 8);
@@ -154,7 +153,7 @@ export function encodeGroup(appends: readonly KindedRecords[], runningBefore: nu
         points.push({ index: record.index, offset: at, runningBefore: running, size });
         nextPoint = at + POINT_SPACING_BYTES;
       }
-      running = crcOf(record.bytes, 0, record.bytes.length, running);
+      running = crc32(record.bytes, running);
       writeFrame({ bytes, view }, at, record, {
         kind: kinds[each] ?? 0,
         groupPosition: record.index - firstIndex,
@@ -195,8 +194,12 @@ function writeFrame(
   view.setUint8(at + 27, record.stream === undefined ? 0 : 1);
   view.setUint32(at + 28, groupPosition, true);
   view.setUint32(at + 32, running, true);
-  view.setUint32(at + CHECKED_BYTES, crcOfWords(view, at, CHECKED_WORDS), true);
+  view.setUint32(at + CHECKED_BYTES, headerCrcAt(view, at), true);
   bytes.set(record.bytes, at + FRAME_HEADER_BYTES);
+}
+
+function headerCrcAt({ buffer, byteOffset }: DataView, at: number): number {
+  return crc32(new Uint8Array(buffer, byteOffset + at, CHECKED_BYTES));
 }
 
 function setUint48(view: DataView, at: number, value: number): void {

@@ -8,7 +8,7 @@
  * verifies all of them, and must equal the running CRC of the last frame. Each header is verified by its own
  * CRC before it is overwritten.
  */
-import { crcOf } from './crc';
+import { crc32 } from 'node:zlib';
 import { FRAME_HEADER_BYTES, type Frame } from './frame';
 import { bytesFault, type FrameVisitor, type ScanEnd, type ScanPosition, scanHeaders } from './frame-scan';
 
@@ -42,7 +42,9 @@ export function packRecords(buffer: Buffer, from: ScanPosition, visit: FrameVisi
     runnings.push(frame.running);
     return visit(frame);
   });
-  if (crcOf(buffer, 0, end, from.running) === scanned.running) return { buffer, ends, end: scanned };
+  // For an empty buffer, the `crc32` of Node 20 can return 0 instead of the value that it continues.
+  const running = end === 0 ? from.running : crc32(buffer.subarray(0, end), from.running);
+  if (running === scanned.running) return { buffer, ends, end: scanned };
   return { buffer, ends, end: firstDamaged(buffer, from, ends, runnings) };
 }
 
@@ -57,7 +59,7 @@ function firstDamaged(
   let start = 0;
   let { running } = from;
   for (const end of ends) {
-    const found = crcOf(buffer, start, end, running);
+    const found = crc32(buffer.subarray(start, end), running);
     if (found !== runnings[at]) break;
     at += 1;
     start = end;

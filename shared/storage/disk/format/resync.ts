@@ -9,7 +9,7 @@
  *
  * A frame is *misplaced* if the disk has written its sector to the wrong place. Its header is still intact.
  */
-import { crcOf } from './crc';
+import { crc32 } from 'node:zlib';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, RUNNING_AT, readFrameHeader } from './frame';
 import type { ScanPosition } from './frame-scan';
 
@@ -67,7 +67,7 @@ export function runningAcross(
   next: Pick<Frame, 'size' | 'running'>,
 ): number | undefined {
   const at = bytes.length - next.size;
-  return [bytes.readUInt32LE(RUNNING_AT), crcOf(bytes, FRAME_HEADER_BYTES, at, before)].find(
-    (each) => crcOf(bytes, at + FRAME_HEADER_BYTES, bytes.length, each) === next.running,
+  return [bytes.readUInt32LE(RUNNING_AT), crc32(bytes.subarray(FRAME_HEADER_BYTES, at), before)].find(
+    (each) => crc32(bytes.subarray(at + FRAME_HEADER_BYTES), each) === next.running,
   );
 }

@@ -11,8 +11,8 @@
  * stored.
  */
 
+import { crc32 } from 'node:zlib';
 import type { EntryContent } from '#protocol/entry';
-import { crcOf } from '../format/crc';
 
 const LENGTH_FACTOR = 2 ** 32;
 const MESSAGE_KEY_BYTES = '"message":'.length;
@@ -32,12 +32,12 @@ export function textHashOf(line: Uint8Array): number {
     const tag = tagAt(line, at + 1);
     if (tag === MESSAGE) break;
     const end = memberEnd(line, at);
-    if (tag === STREAM || tag === TYPE || tag === POSITION) crc = crcOf(line, at, end, crc);
+    if (tag === STREAM || tag === TYPE || tag === POSITION) crc = crc32(line.subarray(at, end), crc);
     at = end + 1;
   }
   const end = line.length - 1;
   const start = Math.min(at + MESSAGE_KEY_BYTES, end);
-  return ((end - start) % 2 ** 16) * LENGTH_FACTOR + crcOf(line, start, end, crc);
+  return ((end - start) % 2 ** 16) * LENGTH_FACTOR + crc32(line.subarray(start, end), crc);
 }
 
 /** Returns the hash that `textHashOf` gives for an entry with this content. */
