@@ -1,6 +1,6 @@
 /**
  * Lists the bytes that precede each member's value in an entry's JSON line, in the order of the line.
- * writer.ts writes these bytes, and scanner.ts expects them.
+ * scanner.ts expects these bytes.
  */
 import type { Entry, EveryField } from '../entry';
 

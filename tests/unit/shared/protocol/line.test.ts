@@ -72,10 +72,9 @@ describe('lines are what JSON.stringify writes, and are scanned back', () => {
     expectRoundTrip([{ ...PLAIN, message: `${units.join('')}\u{10000}\u{10ffff}\ud800` }]);
   });
 
-  test('for a batch of worst-case escapes that fills the scratch buffer several times', () => {
-    expectRoundTrip(
-      [9, 40_000, 3_600, 43_646, 43_700, 1, 20_000].map((length) => ({ ...PLAIN, message: '\0'.repeat(length) })),
-    );
+  test('for batches of the widest characters around the size of the scratch buffer', () => {
+    for (const length of [87_000, 87_300, 87_400, 300_000])
+      expectRoundTrip([PLAIN, { ...PLAIN, message: '€'.repeat(length) }]);
   });
 
   test('also after later lines were encoded', () => {
@@ -83,6 +82,13 @@ describe('lines are what JSON.stringify writes, and are scanned back', () => {
     encodeLines([{ ...PLAIN, seq: 99 }]);
     expect(strict.decode(first)).toBe(jsonOf(PLAIN));
   });
+});
+
+test('a line has the bytes that every release stores, whatever the order of the fields', () => {
+  const entry = Object.fromEntries(Object.entries({ ...FULL, message: `${FULL.message}\ud800\u2028/` }).reverse());
+  expect(strict.decode(encodeLines([entry])[0])).toBe(
+    '{"seq":10,"epoch":3,"id":"a","ts":"t","part":[1,2],"stream":"s","version":4,"type":"y","headers":{"k":"v","l":""},"position":0,"message":"\\"\\u0001ї€😀\\ud800\u2028/"}',
+  );
 });
 
 describe('the scanner accepts nothing that the parser refuses or reads differently', () => {
