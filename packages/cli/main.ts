@@ -4,7 +4,7 @@
  * command (rlog.ts) and sets the exit code.
  */
 import { bypassProxyOnLoopback } from '#process/loopback-proxy';
-import { ProcessHost } from './process-host';
+import { ProcessHost } from './io/process-host';
 import { become, PROGRAMS } from './programs';
 import { rlog, splitCommand } from './rlog';
 

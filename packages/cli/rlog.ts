@@ -11,7 +11,7 @@ import { RlogError } from '#client/errors';
 import { withoutCredentials } from '#client/transport/address';
 import { UsageError } from '#process/cli/program';
 import { VERSION } from '#process/version';
-import type { Command } from './command';
+import type { Command } from './command-line/command';
 import { APPEND } from './commands/append';
 import { BACKUP, RESTORE } from './commands/backup';
 import { BEGIN } from './commands/begin';
@@ -34,8 +34,8 @@ import { STATUS } from './commands/status';
 import { STREAM, STREAMS } from './commands/stream';
 import { TRIM } from './commands/trim';
 import { VERIFY } from './commands/verify';
-import type { Host } from './host';
-import { EXIT, exitCodeOf, lineOf } from './outcome';
+import type { Host } from './io/host';
+import { EXIT, exitCodeOf, lineOf } from './io/outcome';
 import { PROGRAMS } from './programs';
 
 /** The sections of the help, after the programs: everyday commands first, dangerous ones last. */

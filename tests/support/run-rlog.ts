@@ -1,5 +1,5 @@
 /** Runs a command of `rlog` in this process, and keeps what it says. */
-import type { Host } from '#cli/host';
+import type { Host } from '#cli/io/host';
 import { rlog } from '#cli/rlog';
 
 export interface Ran {

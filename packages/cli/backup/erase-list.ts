@@ -10,11 +10,11 @@ import { ERASED_HEADER } from '#protocol/entry';
 import { ENTRY_BYTES_LIMIT } from '#protocol/limits';
 import { HEADERS_BYTES_MAX, HEADERS_MAX, headersFault } from '#protocol/stream';
 import type { Replacement } from '#storage/backup/erasure';
-import { bytesFrom, sourceName } from '../files/source';
-import type { Host } from '../host';
 import { InputError } from '../input/input-error';
 import { jsonValuesIn } from '../input/json-values';
 import type { Line } from '../input/lines';
+import type { Host } from '../io/host';
+import { bytesFrom, sourceName } from '../io/source';
 
 /** The size limit of the list, which is held in memory. It allows about a million lines without masks. */
 const LIST_MIB_MAX = 64;

@@ -8,9 +8,9 @@
 import { RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
 import { isRetriable } from '#client/transport/retries';
 import { flag } from '#process/cli/program';
-import type { Context } from '../command';
-import { findNodes, requireAccess, type SeenNode } from '../nodes';
-import { EXIT, exitCodeOf, isDenial } from '../outcome';
+import { findNodes, requireAccess, type SeenNode } from '../cluster/nodes';
+import type { Context } from '../command-line/command';
+import { EXIT, exitCodeOf, isDenial } from '../io/outcome';
 import { commitAt } from './remote';
 
 export const ALLOW_STALE = flag('without a quorum, copy from a surviving node; committed entries may be missing');

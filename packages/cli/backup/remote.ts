@@ -9,8 +9,8 @@ import { Attempt } from '#client/transport/attempt';
 import { Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
-import type { Context } from '../command';
-import { isDenial } from '../outcome';
+import type { Context } from '../command-line/command';
+import { isDenial } from '../io/outcome';
 
 /**
  * The time that a request allows a master to confirm its quorum. The master itself gives up after

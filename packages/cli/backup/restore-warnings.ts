@@ -8,7 +8,7 @@
  */
 import { keptEntries } from '#protocol/entry';
 import type { Restored } from '#storage/backup/restore';
-import { entryCount } from '../output';
+import { entryCount } from '../io/output';
 
 const CONTROL_NAMES = { trim: 'a trim', members: 'a change of members' } as const;
 

@@ -9,7 +9,7 @@ import type { BackupHeader } from '#storage/backup/format';
 import { type Restored, RestoreRefused, restoreStore } from '#storage/backup/restore';
 import type { Until } from '#storage/backup/restore-point';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
-import type { Host } from '../host';
+import type { Host } from '../io/host';
 import { readEraseList } from './erase-list';
 
 interface Wanted {

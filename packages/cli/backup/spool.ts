@@ -5,14 +5,14 @@
 import { stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { decodeHeader, LINE_BYTES_MAX } from '#storage/backup/format';
-import type { Write } from '../files/sink';
-import { bytesFrom, isStandardInput, sourceName } from '../files/source';
-import { withTemporaryFile } from '../files/temporary';
-import type { Host } from '../host';
-import { WrongUse } from '../outcome';
-import { sizeOf } from '../output';
-import { explained } from './explained';
-import type { Unfinished } from './new-file';
+import { explained } from '../io/explained';
+import type { Host } from '../io/host';
+import type { Unfinished } from '../io/new-file';
+import { WrongUse } from '../io/outcome';
+import { sizeOf } from '../io/output';
+import type { Write } from '../io/sink';
+import { bytesFrom, isStandardInput, sourceName } from '../io/source';
+import { withTemporaryFile } from '../io/temporary';
 
 /**
  * Lets `fill` write a temporary file, and then copies that file to `write`. Nothing is sent if `fill`

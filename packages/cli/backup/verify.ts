@@ -4,9 +4,9 @@ import { RlogError } from '#client/errors';
 import { BackupError, readBackup, scanBackup } from '#storage/backup/file';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
-import type { Local } from '../command';
-import { EXIT } from '../outcome';
-import { explained } from './explained';
+import type { Local } from '../command-line/command';
+import { explained } from '../io/explained';
+import { EXIT } from '../io/outcome';
 import { checkReadOnce, withSeekable } from './spool';
 
 /** The result for an intact file or folder. */

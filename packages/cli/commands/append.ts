@@ -1,6 +1,6 @@
 /**
  * Defines `rlog append`, which appends one message, or each line of standard input. The lines are separate
- * appends (see ../produce.ts), unless `--bulk` makes them one atomic append.
+ * appends (see ../input/produce.ts), unless `--bulk` makes them one atomic append.
  */
 import type { Receipt } from '#client/answers';
 import type { AppendOptions } from '#client/append/pending-append';
@@ -8,19 +8,19 @@ import { copyOf, isRefusal, RlogError } from '#client/errors';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { decoderFor } from '#process/text-decoder';
-import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
-import { type EntryFields, FIELD_OPTIONS, fieldsIn, fieldsOfLine } from '../entry-options';
-import { bytesFrom } from '../files/source';
-import { checkEncoding } from '../input/argument';
+import { Waits } from '../cluster/waits';
+import { checkEncoding } from '../command-line/argument';
+import { CONCERN, type Context, defineCommand, given, numberField } from '../command-line/command';
+import { type EntryFields, FIELD_OPTIONS, fieldsIn, fieldsOfLine } from '../command-line/entry-options';
+import { logArgsIn, rerunAdvice } from '../command-line/rerun';
 import { mapBatches } from '../input/batches';
 import type { Bytes } from '../input/encoding';
 import { InputError } from '../input/input-error';
 import { type Line, linesIn } from '../input/lines';
 import { PendingUnit } from '../input/pending-unit';
-import { EXIT, exitCodeOf, lineOf, WrongUse } from '../outcome';
-import { type InputEntry, type InputUnit, produce, withoutLine } from '../produce';
-import { logArgsIn, rerunAdvice } from '../rerun';
-import { Waits } from '../waits';
+import { type InputEntry, type InputUnit, produce, withoutLine } from '../input/produce';
+import { EXIT, exitCodeOf, lineOf, WrongUse } from '../io/outcome';
+import { bytesFrom } from '../io/source';
 
 const ONE_MESSAGE = 'one message at most: put it in quotes';
 /**

@@ -7,17 +7,17 @@ import { defineProgram, flag, option, selector } from '#process/cli/program';
 import { nameField, pathField, textField } from '#process/setting-fields';
 import { keptEntries } from '#protocol/entry';
 import { eraseSteps } from '../backup/erase-steps';
-import { explained } from '../backup/explained';
 import { ALLOW_STALE } from '../backup/freshness';
 import { restoreWarnings } from '../backup/restore-warnings';
 import { checkReadOnce, withAllSeekable } from '../backup/spool';
 import { takeBackup } from '../backup/take';
-import { defineCommand, defineLocal, numberField } from '../command';
-import { SEPARATOR, streamsField } from '../entry-options';
-import { isStandardOutput } from '../files/sink';
-import { EXIT, WrongUse } from '../outcome';
-import { sizeOf } from '../output';
-import { untilField } from '../time-option';
+import { defineCommand, defineLocal, numberField } from '../command-line/command';
+import { SEPARATOR, streamsField } from '../command-line/entry-options';
+import { untilField } from '../command-line/time-option';
+import { explained } from '../io/explained';
+import { EXIT, WrongUse } from '../io/outcome';
+import { sizeOf } from '../io/output';
+import { isStandardOutput } from '../io/sink';
 
 const MEBIBYTE = 2 ** 20;
 

@@ -4,8 +4,8 @@
 import { RlogError } from '#client/errors';
 import { defineProgram } from '#process/cli/program';
 import { asFileError } from '#process/file-error';
-import { defineLocal } from '../command';
-import { EXIT } from '../outcome';
+import { defineLocal } from '../command-line/command';
+import { EXIT } from '../io/outcome';
 
 export const BEGIN = defineLocal(
   defineProgram({

@@ -1,15 +1,15 @@
 /**
- * Defines `rlog bench`, which measures the throughput and latency of appends. ../bench/load.ts generates the
+ * Defines `rlog bench`, which measures the throughput and latency of appends. bench-load.ts generates the
  * load.
  */
 import { defineProgram, option } from '#process/cli/program';
 import { quantityOf } from '#process/config/quantities';
 import { wholeNumberField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
-import { Load, type LoadOptions } from '../bench/load';
-import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
-import { confirmChange, YES } from '../consent';
-import { EXIT, WrongUse } from '../outcome';
+import { CONCERN, type Context, defineCommand, given, numberField } from '../command-line/command';
+import { confirmChange, YES } from '../command-line/consent';
+import { EXIT, WrongUse } from '../io/outcome';
+import { Load, type LoadOptions } from './bench-load';
 
 const PROGRESS_MS = 1_000;
 const PERCENTILES = { p50: 50, p90: 90, p99: 99, p999: 99.9, max: 100 };

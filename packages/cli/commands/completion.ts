@@ -3,8 +3,8 @@
  * generated from the definitions of the commands, and complete file names where nothing else matches.
  */
 import { defineProgram } from '#process/cli/program';
-import { type Command, defineLocal, type Local } from '../command';
-import { EXIT, WrongUse } from '../outcome';
+import { type Command, defineLocal, type Local } from '../command-line/command';
+import { EXIT, WrongUse } from '../io/outcome';
 
 /**
  * The parts of a command that completion uses. `words` are the fixed choices for the first operand, such as

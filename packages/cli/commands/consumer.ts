@@ -9,16 +9,16 @@ import { RefusedError, UnreachableError } from '#client/errors';
 import { defineProgram, selector } from '#process/cli/program';
 import { type ConsumerInput, prefixesOf } from '#protocol/consumer-input';
 import { streamNameFault } from '#protocol/stream';
-import { type Context, defineCommand } from '../command';
-import { confirmChange, YES } from '../consent';
+import { Waits } from '../cluster/waits';
+import { type Context, defineCommand } from '../command-line/command';
+import { confirmChange, YES } from '../command-line/consent';
+import { numberOrOldest } from '../command-line/entry-options';
+import { timeField } from '../command-line/time-option';
 import { retire } from '../consumer/retire';
 import { resolveTarget, rewind, rewindable, type Target } from '../consumer/rewind';
 import { countedConsumer, inputStart, type StoredConsumer, storedConsumer } from '../consumer/stored-consumer';
-import { numberOrOldest } from '../entry-options';
-import { EXIT, WrongUse } from '../outcome';
-import { entryCount, notify } from '../output';
-import { timeField } from '../time-option';
-import { Waits } from '../waits';
+import { EXIT, WrongUse } from '../io/outcome';
+import { entryCount, notify } from '../io/output';
 
 const ACTIONS = ['show', 'rewind', 'retire'];
 

@@ -6,11 +6,11 @@
 import { resolve } from 'node:path';
 import { urlOf, withoutCredentials } from '#client/transport/address';
 import { defineProgram } from '#process/cli/program';
-import { defineLocal } from '../command';
-import { type Contexts, readContexts, type SavedContext, writeContexts } from '../contexts';
-import { EXIT, WrongUse } from '../outcome';
-import type { Output } from '../output';
-import { ADDRESS_OPTIONS, type AddressValues, readToken } from '../target';
+import { defineLocal } from '../command-line/command';
+import { type Contexts, readContexts, type SavedContext, writeContexts } from '../command-line/contexts';
+import { ADDRESS_OPTIONS, type AddressValues, readToken } from '../command-line/target';
+import { EXIT, WrongUse } from '../io/outcome';
+import type { Output } from '../io/output';
 
 interface Change {
   readonly saved: Contexts;

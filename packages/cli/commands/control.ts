@@ -7,9 +7,9 @@ import { defineProgram, option } from '#process/cli/program';
 import type { LaunchedNode, NodeAction } from '#process/launcher-api';
 import { textField } from '#process/setting-fields';
 import { capitalLabel } from '#protocol/node-label';
-import { type Command, defineLocal } from '../command';
-import { LauncherClient } from '../launcher';
-import { EXIT } from '../outcome';
+import { LauncherClient } from '../cluster/launcher';
+import { type Command, defineLocal } from '../command-line/command';
+import { EXIT } from '../io/outcome';
 
 const DATA = option('DIR', "the cluster's data folder (./data)", textField(null), { variable: 'RLOG_DATA' });
 const NOTES = 'For a cluster that rlog up or npm start runs on this machine. Exit code 4: there is none.';

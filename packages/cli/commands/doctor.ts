@@ -6,14 +6,14 @@
 import { readFile } from 'node:fs/promises';
 import { defineProgram, option } from '#process/cli/program';
 import { pathField, textField } from '#process/setting-fields';
-import { defineCommand } from '../command';
-import { examineCertificates } from '../doctor/certificates';
-import { type Examined, examineNodes } from '../doctor/examine';
-import type { Finding } from '../doctor/finding';
-import { examineGrants } from '../doctor/grants';
-import { judge } from '../doctor/judge';
-import { exitCodeIfNoneAnswers, secondariesOf } from '../nodes';
-import { EXIT, WrongUse } from '../outcome';
+import { examineCertificates } from '../cluster/doctor/certificates';
+import { type Examined, examineNodes } from '../cluster/doctor/examine';
+import type { Finding } from '../cluster/doctor/finding';
+import { examineGrants } from '../cluster/doctor/grants';
+import { judge } from '../cluster/doctor/judge';
+import { exitCodeIfNoneAnswers, secondariesOf } from '../cluster/nodes';
+import { defineCommand } from '../command-line/command';
+import { EXIT, WrongUse } from '../io/outcome';
 
 export const DOCTOR = defineCommand(
   defineProgram({
@@ -59,6 +59,6 @@ async function askBroker(amqp: string, ca: string | null, nodes: readonly Examin
   // the name stays unknown (null), and the queues are not checked.
   const logName = nodes.find((node) => node.logName !== null)?.logName ?? (isTokenRefused ? null : 'rlog');
   // The AMQP library takes time to load, and most commands do not need it.
-  const { examineBrokers } = await import('#cli/doctor/broker');
+  const { examineBrokers } = await import('#cli/cluster/doctor/broker');
   return examineBrokers({ urls, ca: authorities, logName, members: secondariesOf(nodes).map(({ id }) => id) });
 }

@@ -6,11 +6,11 @@ import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
 import { isErased } from '#protocol/entry';
 import { writerOf } from '#protocol/writer';
-import { type Context, defineCommand, given, type Local, numberField } from '../command';
-import { entryIn, IDENTITY } from '../entry-ref';
-import { EXIT, WrongUse } from '../outcome';
-import { inOneLine, notify } from '../output';
-import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../selection';
+import { type Context, defineCommand, given, type Local, numberField } from '../command-line/command';
+import { entryIn, IDENTITY } from '../command-line/entry-ref';
+import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../command-line/selection';
+import { EXIT, WrongUse } from '../io/outcome';
+import { inOneLine, notify } from '../io/output';
 
 /** The default number of entries for `rlog tail`, which is also the default of Unix `tail`. */
 const LAST = 10;

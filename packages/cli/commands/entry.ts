@@ -3,10 +3,10 @@
  * timeline of an entry's replication.
  */
 import { defineProgram } from '#process/cli/program';
-import { CONCERN, defineCommand, given } from '../command';
-import { entryIn, IDENTITY } from '../entry-ref';
-import { EXIT } from '../outcome';
-import { Waits } from '../waits';
+import { Waits } from '../cluster/waits';
+import { CONCERN, defineCommand, given } from '../command-line/command';
+import { entryIn, IDENTITY } from '../command-line/entry-ref';
+import { EXIT } from '../io/outcome';
 
 export const AWAIT = defineCommand(
   defineProgram({

@@ -5,16 +5,16 @@
 import type { Entry } from '#client/answers';
 import type { ReadOptions } from '#client/read/read';
 import { defineProgram, flag, selector } from '#process/cli/program';
-import { explained } from '../backup/explained';
 import { ALLOW_STALE, confirmedOrStale, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
-import { writeNewFile } from '../backup/new-file';
 import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
-import { type Context, defineCommand, given, numberField } from '../command';
-import { FROM_VERSION, STREAM_FILTER } from '../entry-options';
-import { isSink, writeThrough } from '../files/sink';
-import { EXIT } from '../outcome';
-import { entryCount } from '../output';
-import { startIn } from '../selection';
+import { type Context, defineCommand, given, numberField } from '../command-line/command';
+import { FROM_VERSION, STREAM_FILTER } from '../command-line/entry-options';
+import { startIn } from '../command-line/selection';
+import { explained } from '../io/explained';
+import { writeNewFile } from '../io/new-file';
+import { EXIT } from '../io/outcome';
+import { entryCount } from '../io/output';
+import { isSink, writeThrough } from '../io/sink';
 
 /** Output is buffered until it has at least this many characters. */
 const WRITE_LENGTH = 256 * 1024;

@@ -4,9 +4,9 @@ import type { RlogClient } from '#client/client';
 import { RefusedError, RlogError, UnreachableError } from '#client/errors';
 import { defineProgram } from '#process/cli/program';
 import { quantityOf } from '#process/config/quantities';
-import { type Context, defineCommand } from '../command';
-import { findNodes } from '../nodes';
-import { EXIT, WrongUse } from '../outcome';
+import { findNodes } from '../cluster/nodes';
+import { type Context, defineCommand } from '../command-line/command';
+import { EXIT, WrongUse } from '../io/outcome';
 
 type Faults = Readonly<Record<string, number | boolean>>;
 

@@ -1,14 +1,14 @@
 /**
  * Defines `rlog force`, with which an operator continues a log that has lost its majority, or every copy of
- * an entry. `rlog members force` is an alias. The exchange with the master is in ../force.ts.
+ * an entry. `rlog members force` is an alias. The exchange with the master is in ../cluster/force.ts.
  */
 import { defineProgram, flag, option } from '#process/cli/program';
-import { type Context, defineCommand, given, numberField } from '../command';
-import { confirm, YES } from '../consent';
-import { force, type Plans } from '../force';
-import { findNodes } from '../nodes';
-import { EXIT, WrongUse } from '../outcome';
-import { rerunAdvice } from '../rerun';
+import { force, type Plans } from '../cluster/force';
+import { findNodes } from '../cluster/nodes';
+import { type Context, defineCommand, given, numberField } from '../command-line/command';
+import { confirm, YES } from '../command-line/consent';
+import { rerunAdvice } from '../command-line/rerun';
+import { EXIT, WrongUse } from '../io/outcome';
 
 const TIMEOUT_S = 60;
 

@@ -3,11 +3,11 @@
  * entry gets a new seq, epoch and time, and keeps its other fields unless an option changes them.
  *
  * The modules in ../input parse the input into *units*: the entries that are appended together or not at all.
- * ../produce.ts appends the units in order.
+ * ../input/produce.ts appends the units in order.
  */
-import { type Context, defineCommand, given } from '../command';
-import { bytesFrom, isStandardInput } from '../files/source';
-import { checkEncoding } from '../input/argument';
+
+import { checkEncoding } from '../command-line/argument';
+import { type Context, defineCommand, given } from '../command-line/command';
 import { type Batches, mapBatches } from '../input/batches';
 import { isOfConsumer, withConditionalPositions } from '../input/dropped-positions';
 import type { Bytes } from '../input/encoding';
@@ -17,12 +17,13 @@ import { type ImportRun, importAdvice } from '../input/import-advice';
 import { arraysIn, IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input/import-options';
 import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
+import { type InputUnit, type Produced, produce } from '../input/produce';
 import { type Mapping, RawEvents } from '../input/raw-event';
 import { importedStream, SKIPPED, type StreamOf } from '../input/stream-names';
 import { unitsIn, without } from '../input/units';
-import { EXIT } from '../outcome';
-import { entryCount, inOneLine } from '../output';
-import { type InputUnit, type Produced, produce } from '../produce';
+import { EXIT } from '../io/outcome';
+import { entryCount, inOneLine } from '../io/output';
+import { bytesFrom, isStandardInput } from '../io/source';
 
 /**
  * The limit on warnings about dropped JSON members, and likewise on those about renamed or skipped streams.

@@ -8,9 +8,9 @@ import { fileReason } from '#process/file-error';
 import { hasBeginPermission } from '#storage/begin-permission';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
-import { defineLocal } from '../command';
-import { summaryOf } from '../inspect/summary';
-import { EXIT } from '../outcome';
+import { defineLocal } from '../command-line/command';
+import { EXIT } from '../io/outcome';
+import { summaryOf } from './inspect-summary';
 
 export const INSPECT = defineLocal(
   defineProgram({

@@ -7,10 +7,10 @@ import type { Member } from '#client/answers';
 import type { WhatIf } from '#master/core/members/what-if';
 import { defineProgram } from '#process/cli/program';
 import { capitalLabel, nodeLabel } from '#protocol/node-label';
-import { type Context, defineCommand } from '../command';
-import { confirmChange, YES } from '../consent';
-import { EXIT, WrongUse } from '../outcome';
-import { Waits } from '../waits';
+import { Waits } from '../cluster/waits';
+import { type Context, defineCommand } from '../command-line/command';
+import { confirmChange, YES } from '../command-line/consent';
+import { EXIT, WrongUse } from '../io/outcome';
 import { forceLog, showPlan } from './force';
 
 const PROGRAM = defineProgram({

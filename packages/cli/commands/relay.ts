@@ -1,6 +1,6 @@
 /**
  * Defines `rlog relay`, which publishes committed entries to a RabbitMQ topic exchange. This file checks the
- * options, and ../relay/relay.ts runs the relay.
+ * options, and ../consumer/relay/relay.ts runs the relay.
  */
 import { BrokerAddresses } from '#amqp/addresses';
 import { Authorities } from '#amqp/authorities';
@@ -16,10 +16,10 @@ import {
   wordField,
 } from '#process/setting-fields';
 import { streamNameFault } from '#protocol/stream';
-import { defineCommand, given, numberField } from '../command';
-import { FILTER_OPTIONS, filterIn } from '../entry-options';
-import { EXIT, WrongUse } from '../outcome';
-import { RelayReport } from '../relay/report';
+import { defineCommand, given, numberField } from '../command-line/command';
+import { FILTER_OPTIONS, filterIn } from '../command-line/entry-options';
+import { RelayReport } from '../consumer/relay/report';
+import { EXIT, WrongUse } from '../io/outcome';
 
 const START_AT = ['oldest', 'now'] as const;
 const IN_FLIGHT_MAX = 1_000;
@@ -79,7 +79,7 @@ Example:
     const broker = { brokers: new BrokerAddresses(urls, urlsFile), authorities: new Authorities(caFile, report.trace) };
     await context.host.interruptible(async (signal) => {
       // The AMQP library takes time to load, and most commands do not need it.
-      const { Relay } = await import('#cli/relay/relay');
+      const { Relay } = await import('#cli/consumer/relay/relay');
       const relay = new Relay({ name, exchange, input, ...publishing, ...broker }, context, report, signal);
       await relay.run().finally(() => report.sayDropped());
     });

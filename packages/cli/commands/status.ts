@@ -5,9 +5,9 @@
 
 import { pause } from '#client/transport/retries';
 import { defineProgram, flag } from '#process/cli/program';
-import { type Context, defineCommand } from '../command';
-import { exitCodeIfNoneAnswers, findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
-import { EXIT } from '../outcome';
+import { exitCodeIfNoneAnswers, findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../cluster/nodes';
+import { type Context, defineCommand } from '../command-line/command';
+import { EXIT } from '../io/outcome';
 
 const WATCH_MS = 1_000;
 /** The ANSI sequence that moves the cursor home and clears the screen. */

@@ -5,10 +5,10 @@
 import type { StreamInfo } from '#client/answers';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { streamNameFault } from '#protocol/stream';
-import { defineCommand, given, numberField } from '../command';
-import { FILTER_OPTIONS } from '../entry-options';
-import { EXIT, WrongUse } from '../outcome';
-import { entryCount, notify } from '../output';
+import { defineCommand, given, numberField } from '../command-line/command';
+import { FILTER_OPTIONS } from '../command-line/entry-options';
+import { EXIT, WrongUse } from '../io/outcome';
+import { entryCount, notify } from '../io/output';
 
 const TITLES = ['stream', 'version', 'seq', 'first version', 'position'];
 /**

@@ -1,9 +1,9 @@
 /** Defines `rlog trim`, which deletes the entries before a seq on all nodes. */
 import { defineProgram, flag } from '#process/cli/program';
-import { defineCommand, seqIn } from '../command';
-import { confirmChange, YES } from '../consent';
-import { EXIT } from '../outcome';
-import { Waits } from '../waits';
+import { Waits } from '../cluster/waits';
+import { defineCommand, seqIn } from '../command-line/command';
+import { confirmChange, YES } from '../command-line/consent';
+import { EXIT } from '../io/outcome';
 
 const BYTES_STAY = 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
 

@@ -1,14 +1,14 @@
 /**
  * Defines `rlog verify`, which reads all nodes side by side and checks that they hold the same log (see
- * ../compare.ts). With operands, it checks backup files or data folders for damage instead (see
+ * ../cluster/compare.ts). With operands, it checks backup files or data folders for damage instead (see
  * ../backup/verify.ts).
  */
 import { defineProgram, flag } from '#process/cli/program';
 import { verifyBackups } from '../backup/verify';
-import { type Context, defineCommand } from '../command';
-import { type Compared, compareLogs } from '../compare';
-import { findNodes, masterOf, type SeenNode } from '../nodes';
-import { EXIT } from '../outcome';
+import { type Compared, compareLogs } from '../cluster/compare';
+import { findNodes, masterOf, type SeenNode } from '../cluster/nodes';
+import { type Context, defineCommand } from '../command-line/command';
+import { EXIT } from '../io/outcome';
 
 /** The number of entries between two progress reports. */
 const PROGRESS_EVERY = 256;

@@ -5,8 +5,8 @@
  * expected version, so this stage adds a version where the input has none.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
-import type { InputEntry, InputUnit } from '../produce';
 import { type Batches, mapBatches } from './batches';
+import type { InputEntry, InputUnit } from './produce';
 
 /**
  * Gives each entry that has a position an expected version. If the input has no versions, they are counted

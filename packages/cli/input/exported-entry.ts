@@ -2,11 +2,11 @@
 import { JsonLimitError, jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
 import { streamNameFault } from '#protocol/stream';
-import type { InputEntry } from '../produce';
 import { InputError, type Remedy } from './input-error';
 import { kindOf, quoted } from './json-members';
 import type { Line } from './lines';
 import { duplicateIn, type Fields, isOrdinal, partialStampIn, unknownIn } from './lost-members';
+import type { InputEntry } from './produce';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
 /**

@@ -1,9 +1,9 @@
 /** Builds the advice that tells the user how to continue after `rlog import` has failed. */
 import { isRefusal, type RlogError } from '#client/errors';
-import type { InputUnit } from '../produce';
-import { rerunAdvice } from '../rerun';
+import { rerunAdvice } from '../command-line/rerun';
 import { InputError, type Remedy } from './input-error';
 import { requestBytes } from './pending-unit';
+import type { InputUnit } from './produce';
 
 export interface ImportRun {
   readonly args: readonly string[];

@@ -2,9 +2,9 @@
 import { defineProgram, flag, selector, type ValuesOf } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { idFault } from '#protocol/entry';
-import { CONCERN, given } from '../command';
-import { FIELD_OPTIONS } from '../entry-options';
-import { WrongUse } from '../outcome';
+import { CONCERN, given } from '../command-line/command';
+import { FIELD_OPTIONS } from '../command-line/entry-options';
+import { WrongUse } from '../io/outcome';
 import type { Arrays } from './event-texts';
 import { EXPORT_FLAGS } from './import-advice';
 import { HASHED_ID_LENGTH, type Mapping } from './raw-event';

@@ -5,9 +5,9 @@
  */
 import { getHeapStatistics } from 'node:v8';
 import { contentLength, hasPosition } from '#protocol/entry';
-import { sizeOf } from '../output';
-import type { InputEntry, InputUnit } from '../produce';
+import { sizeOf } from '../io/output';
 import { InputError } from './input-error';
+import type { InputEntry, InputUnit } from './produce';
 
 /**
  * The most entries that a master accepts in one unit. It accepts one more if an entry stores a consumer's

@@ -14,10 +14,10 @@ import { createHash } from 'node:crypto';
 import { jsonFault } from '#protocol/bounded-json';
 import { idFault } from '#protocol/entry';
 import { streamNameFault } from '#protocol/stream';
-import type { InputEntry } from '../produce';
 import { InputError, type Remedy } from './input-error';
 import { kindOf, type Member, membersOf, quoted, scalarIn, valuesAt } from './json-members';
 import type { Line } from './lines';
+import type { InputEntry } from './produce';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
 /** The fields of an entry that can be taken from an event. */

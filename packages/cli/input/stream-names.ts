@@ -6,8 +6,8 @@ import { option, selector } from '#process/cli/program';
 import { wordField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { streamNameFault } from '#protocol/stream';
-import { SEPARATOR } from '../entry-options';
-import { inOneLine } from '../output';
+import { SEPARATOR } from '../command-line/entry-options';
+import { inOneLine } from '../io/output';
 import type { Remedy } from './input-error';
 
 /** The stream name that marks an entry as skipped. No real stream has this name. */

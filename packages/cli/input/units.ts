@@ -5,11 +5,12 @@
  * unit is held in memory until its last entry is read. If the input is truncated inside a unit, nothing of
  * that unit is stored without `--allow-partial`.
  */
-import type { InputEntry, InputUnit } from '../produce';
+
 import type { Batches } from './batches';
 import type { ExportedEntry } from './exported-entry';
 import { InputError, type Remedy } from './input-error';
 import { PendingUnit } from './pending-unit';
+import type { InputEntry, InputUnit } from './produce';
 
 const REMEDY: Remedy = { lead: 'If it was filtered on purpose, as by export --stream', options: ['--allow-partial'] };
 

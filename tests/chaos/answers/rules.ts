@@ -5,7 +5,7 @@
  * may have stored only its first lines. An answer that denies either is not legal.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { EXIT } from '#cli/outcome';
+import { EXIT } from '#cli/io/outcome';
 import type { Entry } from '#protocol/entry';
 import { type Call, hasSucceeded, type Operation, type Placement } from './call';
 import { CONSUMER_RULES, type Span } from './consumer-rules';

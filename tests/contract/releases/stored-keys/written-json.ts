@@ -12,7 +12,7 @@ const WRITERS: readonly (readonly [label: string, path: string, callee: string])
   ['file backup', 'shared/storage/backup/format.ts', 'checkedLine'],
   ['file lock', 'shared/storage/disk/io/lock/lock-holder.ts', 'stringify'],
   ['file control.json', 'packages/launcher/control-file.ts', 'stringify'],
-  ['file contexts.json', 'packages/cli/contexts.ts', 'stringify'],
+  ['file contexts.json', 'packages/cli/command-line/contexts.ts', 'stringify'],
   ['record control', 'shared/protocol/record.ts', 'stringify'],
   ['record position', 'packages/client/consume/input.ts', 'stringify'],
   ['record text-hash', 'shared/storage/disk/indexes/text-hash.ts', 'stringify'],

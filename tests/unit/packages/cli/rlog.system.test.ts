@@ -2,7 +2,7 @@
  * The commands of `rlog`, in this process, against the real HTTP adapter of nodes that do as the test says.
  */
 import { once } from 'node:events';
-import { LauncherClient } from '#cli/launcher';
+import { LauncherClient } from '#cli/cluster/launcher';
 import { PROGRAMS } from '#cli/programs';
 import { createSecondaryApp } from '#secondary/http/app';
 import { eventually } from '#tests/support/eventually';

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { targetOf } from '#cli/target';
+import { targetOf } from '#cli/command-line/target';
 import { Control } from '#launcher/control';
 import { hideFromGit } from '#launcher/data-folder';
 import { keepLogId } from '#launcher/kept-log';

@@ -10,7 +10,7 @@ import { runRlog } from '#tests/support/run-rlog';
 let mockPublish: (seq: number) => void;
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
-jest.mock('#cli/relay/exchange-link', () => ({
+jest.mock('#cli/consumer/relay/exchange-link', () => ({
   ExchangeLink: class {
     broken = new AbortController().signal;
     open = async () => undefined;

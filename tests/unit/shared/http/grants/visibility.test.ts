@@ -1,5 +1,5 @@
 /** What an operator sees of the grants: their fingerprint, and which team is refused. */
-import { judgeGrants } from '#cli/doctor/grants';
+import { judgeGrants } from '#cli/cluster/doctor/grants';
 import { grantsFingerprint } from '#http/grants/fingerprint';
 import { readMasterSettings } from '#master/config';
 import { reloadFiles } from '#process/file-watch';

@@ -2,7 +2,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { summaryOf } from '#cli/inspect/summary';
+import { summaryOf } from '#cli/commands/inspect-summary';
 import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { readBackup } from '#storage/backup/file';

@@ -1,0 +1,104 @@
+/**
+ * Defines the options that select the entries of `rlog list` and `rlog tail`, and finds the seq at which
+ * `rlog tail` begins.
+ */
+import type { RlogClient } from '#client/client';
+import { isRefusal } from '#client/errors';
+import { isFiltering } from '#client/read/filter';
+import { flag, selector } from '#process/cli/program';
+import { WrongUse } from '../io/outcome';
+import { given, numberField } from './command';
+import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn, HEADER_FILTER } from './entry-options';
+import { timeField } from './time-option';
+
+export const SELECTION_OPTIONS = {
+  '--from': selector('SEQ', 'start at this entry', numberField(1)),
+  '--from-version': FROM_VERSION,
+  '--from-time': selector('TIME', 'start at this time (ISO 8601 with a zone), or an age such as 2h', timeField),
+  ...FILTER_OPTIONS,
+  '--header': HEADER_FILTER,
+  '--no-positions': flag('omit the positions and fences of consumers'),
+  '--committed': flag('only committed entries, which survive any failover'),
+};
+
+interface SelectionValues extends FilterValues {
+  readonly '--from': number | null;
+  readonly '--from-version': number | 'oldest' | null;
+  readonly '--from-time': Date | null;
+  readonly '--header': Record<string, string> | null;
+  readonly '--no-positions': boolean;
+  readonly '--committed': boolean;
+}
+
+export interface Selection extends Filter {
+  readonly headers?: Record<string, string>;
+  readonly from?: number;
+  readonly fromVersion?: number | 'oldest';
+  readonly fromTime?: Date;
+  readonly positions?: false;
+  readonly committed: boolean;
+}
+
+/**
+ * Returns the start that `--from` or `--from-version` gives.
+ * @throws WrongUse
+ */
+export function startIn(
+  values: Pick<SelectionValues, '--from' | '--from-version' | '--stream'>,
+): Pick<Selection, 'from' | 'fromVersion'> {
+  const { '--from': from, '--from-version': fromVersion, '--stream': stream } = values;
+  if (fromVersion !== null && stream === null) throw new WrongUse('--from-version needs --stream');
+  if (fromVersion !== null && from !== null) throw new WrongUse('--from and --from-version are mutually exclusive');
+  return given({ from, fromVersion });
+}
+
+/**
+ * Returns the read options for the given values. A stream is always read committed, because a failover can
+ * give an uncommitted version to another entry.
+ * @throws WrongUse
+ */
+export function selectionIn(values: SelectionValues): Selection {
+  const { '--from-time': fromTime } = values;
+  const otherStart = (['--from', '--from-version'] as const).find((name) => values[name] !== null);
+  if (fromTime !== null && otherStart !== undefined)
+    throw new WrongUse(`${otherStart} and --from-time are mutually exclusive`);
+  return {
+    ...filterIn(values),
+    ...given({ headers: values['--header'], fromTime }),
+    ...startIn(values),
+    ...(values['--no-positions'] && { positions: false }),
+    committed: values['--committed'] || values['--stream'] !== null,
+  };
+}
+
+/**
+ * Returns the seq at which the last `count` selected entries begin. If fewer are retained, a read from that
+ * seq yields all of them. The result is undefined if a filter matches no entry yet.
+ */
+export async function startOfLast(count: number, selection: Selection, log: RlogClient): Promise<number | undefined> {
+  if (count > 0 && isFiltering(selection)) return startOfLastMatches(count, selection, log);
+  if (selection.stream !== undefined) return startOfLastIn(selection.stream, count, log);
+  const { first = 1, head } = await log.health();
+  return Math.max(first, head - count + 1);
+}
+
+async function startOfLastIn(stream: string, count: number, log: RlogClient): Promise<number> {
+  const { seq, version, firstVersion } = await log.streamInfo(stream, { committed: true });
+  const limit = Math.min(count, version - firstVersion + 1);
+  let start = seq + 1;
+  if (limit === 0) return start;
+  for await (const entry of log.read({ stream, from: seq, limit, order: 'desc', committed: true })) start = entry.seq;
+  return start;
+}
+
+async function startOfLastMatches(limit: number, selection: Selection, log: RlogClient): Promise<number | undefined> {
+  let start: number | undefined;
+  try {
+    for await (const entry of log.read({ ...selection, limit, order: 'desc' })) start = entry.seq;
+    return start;
+  } catch (error) {
+    // Fewer than `limit` matches are retained.
+    if (isRefusal(error, 'trimmed')) return Number(error.problem.first);
+    throw error;
+  }
+}
