@@ -18,7 +18,9 @@ const FORMAT_2 = '0.2.0-4f3fc41';
 const WITH_RUNNING_LOG = RECORDED_VERSIONS.filter((version) => existsSync(join(RECORDED, version, 'entries.ndjson')));
 const DIE_AT_SYNC = `--require ${JSON.stringify(join(__dirname, '../support/real/die-at-sync.js'))}`;
 
-/** A store or a chain of backups, and the range of entries.ndjson that it holds. Earlier entries are trimmed. */
+/**
+ * A store or a chain of backups, and the range of entries.ndjson that it holds. Earlier entries are trimmed.
+ */
 const RECORDINGS = [
   { files: ['store-whole'], from: 0, to: 4 },
   { files: ['store-trimmed'], from: 6, to: 7 },

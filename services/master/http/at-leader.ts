@@ -5,7 +5,7 @@
 import type { Context } from 'koa';
 import { onlyAtMaster } from '#http/not-master';
 import { sendProblem } from '#http/problem';
-import { setStaleness } from '#http/reading/routes';
+import { setStaleness } from '#http/reading/headers';
 import type { MasterPort } from '../ports';
 
 /**

@@ -21,10 +21,11 @@ import { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { parseQuery, readsQuery, singleParameter } from '#http/query';
+import { setPosition } from '#http/reading/headers';
 import type { Read, Reads } from '#http/reading/limits/reads';
 import type { LogReader } from '#http/reading/log-reader';
 import { LOG_QUERY, READING_QUERY } from '#http/reading/query';
-import { checkLog, setPosition } from '#http/reading/routes';
+import { checkLog } from '#http/reading/shown';
 import { BACKUP_MEDIA_TYPE, parseSince, SIZE_HEADER } from '#storage/backup/format';
 import { type BackupSource, CHUNK_BYTES, type Refusal } from '#storage/backup/source';
 

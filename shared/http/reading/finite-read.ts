@@ -1,6 +1,6 @@
 /**
- * Answers a finite read of `GET /messages`, that is, any read but a tail. routes.ts first takes a `View` of
- * the log with `viewOf`, and then calls `sendPage`.
+ * Answers a finite read of `GET /messages`, that is, any read but a tail. messages-route.ts first takes a
+ * `View` of the log with `viewOf`, and then calls `sendPage`.
  *
  * The entries are counted before the response begins, and all come from one history of the log. If a
  * truncation or a trim interferes before the headers are sent, the read starts again. After that point, the

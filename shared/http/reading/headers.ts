@@ -1,7 +1,7 @@
 /** Builds the headers that say which state of the log was read. */
 import type { Context } from 'koa';
 import type { Query } from '../query';
-import type { ReaderPosition } from './log-reader';
+import type { LogReader, ReaderPosition } from './log-reader';
 
 /** Returns the headers as a flat list, in which names and values alternate. */
 export function positionHeaders({ first, head, commit, epoch, log }: ReaderPosition): string[] {
@@ -33,4 +33,14 @@ export function setFilterCount(ctx: Context, { prefix = [], type = [], header = 
   const prefixes = [prefix].flat().length;
   const count = [type, header].flat().length + (prefixes > 1 ? prefixes : 0);
   if (count > 0) ctx.set('Rlog-Filters', String(count));
+}
+
+/** Sets the headers that say which state of the log is read. */
+export function setPosition(ctx: Context, position: ReaderPosition): void {
+  setHeaders(ctx, positionHeaders(position));
+}
+
+export function setStaleness(ctx: Context, reader: LogReader): void {
+  const stale = reader.staleness();
+  if (stale !== null) ctx.set('Rlog-Stale', stale);
 }

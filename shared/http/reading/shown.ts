@@ -1,0 +1,105 @@
+/**
+ * Makes a read wait for what its query requires:
+ *
+ * - `linearizable`: this node has confirmed that it leads, and the head at that time is committed.
+ * - `minSeq`: the entry with that seq is visible here.
+ * - `holds`: the log has the very entries that the client names, by their receipts or resume tokens.
+ *
+ * A new master can truncate entries during any `await`. A `Pin` (`isStillHeld`, `isIntact`) is a function
+ * that returns false once that has happened to the entries that it watches. The request then starts again.
+ */
+import type { Context } from 'koa';
+import type { ClientLimits } from '#process/node-settings';
+import { logIdOf } from '#protocol/identity';
+import type { ConcurrencyLimit } from '../concurrency-limit';
+import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
+import type { Slices } from './filters/slices';
+import { setStaleness } from './headers';
+import type { Pin } from './history-check';
+import type { Reads } from './limits/reads';
+import type { LogReader, ReaderPosition } from './log-reader';
+import type { ReadingQuery } from './query';
+import { type EntryTails, foreignLog } from './tail';
+import { waitUntilShown } from './wait';
+
+/**
+ * Confirms for a linearizable read that this node leads the log. Resolves with the head that the
+ * read has to show, or with the reason why this node cannot serve it.
+ */
+export type Linearize = (ctx: Context) => Promise<{ readonly head: number } | Problem>;
+
+export interface Reading extends ClientLimits {
+  readonly reader: LogReader;
+  readonly linearize: Linearize;
+  readonly role?: 'master' | 'secondary';
+  readonly stopping: AbortSignal;
+  readonly tails: EntryTails;
+  readonly reads: Reads;
+  readonly slices: Slices;
+  readonly waits: ConcurrencyLimit;
+}
+
+/**
+ * Waits until the entries that the query requires are visible, and returns the state of the log (head, commit
+ * and so on) at that moment. The wait starts again if a required entry has been truncated meanwhile. Throws a
+ * `ProblemError`.
+ */
+export async function positionOnceShown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
+  checkLog(asked.log, reading.reader);
+  const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
+  const isStillHeld = await waitForRequired(ctx, query, reading);
+  return isStillHeld() ? positionFor(ctx, query, reading.reader) : positionOnceShown(ctx, asked, reading);
+}
+
+/**
+ * Returns the state of the log to read, and sets `Rlog-Stale` if needed. Throws a `ProblemError` if this node
+ * does not hold the requested log.
+ */
+export function positionFor(ctx: Context, { log }: ReadingQuery, reader: LogReader): ReaderPosition {
+  checkLog(log, reader);
+  setStaleness(ctx, reader);
+  return reader.position();
+}
+
+/**
+ * Waits for `minSeq` and `holds`, if the query has them. Resolves with a function that tells whether the log
+ * still has the entries in `holds`. Throws a `ProblemError`.
+ */
+export async function waitForRequired(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
+  if (query.minSeq === 0 && query.holds.length === 0) return () => true;
+  return reading.waits.within(() => waitUntilShown(ctx, query, reading));
+}
+
+export async function refuseLinearizable(): Promise<Problem> {
+  return { kind: PROBLEM_KINDS.noMaster, detail: 'this node serves no linearizable reads' };
+}
+
+/**
+ * Confirms that this node leads the log. Returns a query that waits until the confirmed head is committed,
+ * and that reads only committed entries. Throws a `ProblemError`.
+ */
+export async function linearized(
+  ctx: Context,
+  query: ReadingQuery,
+  { linearize, waits }: Reading,
+): Promise<ReadingQuery> {
+  const confirmed = await waits.within(() => linearize(ctx));
+  if ('kind' in confirmed) throw new ProblemError(confirmed);
+  return { ...query, committed: true, minSeq: Math.max(query.minSeq, confirmed.head) };
+}
+
+/**
+ * Throws a `ProblemError` unless this node holds the log that `asked` names by id or identity. Null names the
+ * log of this node's master.
+ */
+export function checkLog(asked: string | null, reader: LogReader): void {
+  if (asked === null) {
+    const foreign = reader.foreign();
+    if (foreign !== null) throw new ProblemError(foreignLog(foreign));
+    return;
+  }
+  const { log } = reader.position();
+  if (log !== null && (asked === log || asked === logIdOf(log))) return;
+  const detail = `the log ${asked} is not here: this node holds ${log === null ? 'none yet' : log}`;
+  throw new ProblemError({ kind: PROBLEM_KINDS.notFound, detail, members: { log } });
+}
