@@ -2,9 +2,8 @@
  * Connects a master to the broker: takes the lock, declares the exchanges and the members' queues, publishes
  * batches, and receives the other nodes' messages.
  *
- * The *lock* is the exclusive replies queue, which the broker deletes when the consuming connection ends. The
- * lock merely avoids contested elections; safety comes from epochs. Each session (shared/amqp/session.ts)
- * passes through these states:
+ * The lock is in lock.ts, and the declaring in declarations.ts. Each session (shared/amqp/session.ts) passes
+ * through these states:
  *
  *     locked out   Another process has the lock, or may have it. The master retries at least once a second.
  *     declaring    The master has the lock, and declares exchanges, queues and bindings. If an exchange
@@ -26,35 +25,25 @@
 import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import { AmqpError, amqpErrorOf } from '#amqp/error';
-import { LockedError, takeExclusive } from '#amqp/exclusive';
 import type { LinkOptions } from '#amqp/link';
-import { type AmqpSession, pause } from '#amqp/session';
+import type { AmqpSession } from '#amqp/session';
 import { bodyOf, type Envelope, replyToOf, sentAtOf } from '#amqp/wire';
 import { type AdapterEvents, type AdapterOptions, type AdapterStatus, BrokerAdapter } from '#node/broker-adapter';
 import { AnswerQueue } from '#node/control/answer-queue';
 import type { PromotableLink } from '#node/control/promotable-link';
 import { SharedHomes } from '#node/control/shared-homes';
-import { takeLock } from '#protocol/exclusive-names';
-import type { RetryPolicy } from '#protocol/retry-policy';
 import { type Broadcast, type EntriesMessage, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { MasterTracing } from '../tracing';
-import { EntriesPublisher } from './publisher';
-import { QueueRenewal } from './renewal';
+import { type DeclarationOptions, Declarations } from './declarations';
+import { acquireLock, isLockHeld, YIELD_MS, YIELD_TO_OTHERS_MS } from './lock';
+import type { EntriesPublisher } from './publisher';
 import { type SessionWork, WorkLink } from './session-work';
 import { HeardStandbys, StandbyListener } from './standby-listener';
-import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topology';
+import { MasterTopology, type MemberQueueSettings } from './topology';
 
-export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings {
-  /** Returns the current members. It is called whenever their queues are declared, and for each batch. */
-  readonly members: () => readonly string[];
+export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings, DeclarationOptions {
   /** The control connection of a promotable node, or undefined if the node's role is fixed. */
   readonly control?: PromotableLink | undefined;
-  /**
-   * Returns true if this master holds a log durably. Until then, it must not declare the entries exchange.
-   * That exchange tells later masters that a log exists, so after a crash the broker could remember a log
-   * that no node has.
-   */
-  readonly holdsLog: () => boolean;
   /**
    * Returns true while this master can work without hearing other nodes. A node that hears nobody normally
    * suspects its broker and may switch to another, but such a master stays.
@@ -102,31 +91,13 @@ const WITHOUT_SESSION =
 const LOCK_UNDECIDED =
   'this master cannot tell whether another process has the lock, and waits: check the brokers for an alarm';
 
-const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
-const DECLARE_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
-/**
- * The time for which a master leaves a yielded lock free. It exceeds the longest delay of `LOCK_RETRY`, so
- * that a waiting master finds the lock free.
- */
-const YIELD_MS = 1500;
-/**
- * The time for which a master leaves the lock free if members hold another log, so that a node of that log
- * can take it. Promotable nodes need this long: they pause before they reconnect, and a node that has met a
- * foreign master delays its campaign (`DISADVANTAGE_MS` in succession.ts).
- */
-const YIELD_TO_OTHERS_MS = 10_000;
-/**
- * The timeout of `confirmLock`. A broker that answers at all does so sooner. The timeout must stay below the
- * time for which `rlog force` waits for the master's answer.
- */
-const LOCK_ANSWER_MS = 3000;
-
 export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, MasterBrokerEvents> {
   /** The standby masters that answer this master's announcements. */
   readonly standbys: HeardStandbys;
   /** Warns if a majority of the nodes prefers the same broker, whose loss would interrupt appends. */
   private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
+  private readonly declarations: Declarations;
   /**
    * Receives the leader's announcements while another process has the lock. Only a master with a fixed role
    * uses it, because a promotable node hears them on its control connection.
@@ -136,10 +107,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   private readonly answers: AnswerQueue;
   /** The current session while it is up, and null otherwise. */
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
-  private lastMismatch: string | null = null;
   /** The last attempt to take the lock found no holder, but could not rule out that there is one. */
   private isUndecided = false;
-  private redeclaring: Promise<void> | null = null;
   /** The links of the optional tasks: the append queue and the committed stream (session-work.ts). */
   private readonly works: WorkLink[] = [];
   /** The nodes whose queues have yet to be deleted. Each new session retries the deletion. */
@@ -159,6 +128,10 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       control === undefined ? {} : { anchor: control, connections: anchoredConnections(options), purpose: 'publish' };
     super(options, { ...events, troubleChanged }, topology.repliesQueue, linkOptions, control?.sizes);
     this.topology = new MasterTopology(topology, options, events.trace);
+    this.declarations = new Declarations(this.topology, options, {
+      trace: events.trace,
+      tellTrouble: (reason) => this.tellTrouble(reason),
+    });
     this.standbys = new HeardStandbys(options.controlExpiresMs);
     this.standbyListener = new StandbyListener(topology, node, {
       heard: (delivery) => this.receive(topology.controlQueue(node), delivery),
@@ -223,7 +196,8 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
    * - `returned`: No queue was bound. The queues are bound again before the promise rejects.
    */
   publishEntries(message: EntriesMessage, persistent = true): Promise<void> {
-    const { active, redeclaring } = this;
+    const { active } = this;
+    const { redeclaring } = this.declarations;
     if (active === null) return Promise.reject(notUp());
     if (redeclaring !== null) return redeclaring.then(() => this.publishOn(active, message, persistent));
     return this.publishOn(active, message, persistent);
@@ -238,7 +212,7 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     const { active } = this;
     if (active === null) return false;
     try {
-      await this.redeclare(active.session);
+      await this.declarations.redeclare(active.session);
       return true;
     } catch (error) {
       active.session.end(amqpErrorOf(error, { what: 'declaring', on: 'channel' }));
@@ -337,32 +311,11 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
   }
 
   /**
-   * Asks the broker whether this process still holds the lock. A process that was cut off from the broker may
-   * have lost the lock while its connection still seems alive. A promotable node must also hear its own
-   * broadcast, because it could otherwise have missed a master that leads without the lock.
-   *
-   * Returns false if another process has the lock, nobody has it, or no answer comes in time. Returns true if
-   * no session is up, because the process then does not claim to hold the lock.
+   * Asks the broker whether this process still holds the lock. Returns true if no session is up, because the
+   * process then does not claim to hold the lock.
    */
   async confirmLock(): Promise<boolean> {
-    if (this.active === null) return true;
-    const { session } = this.active;
-    const finished = new AbortController();
-    const overdue = pause(LOCK_ANSWER_MS, finished.signal).then(() => false);
-    // The queue is exclusive, so the check fails if another connection owns it or if it is gone.
-    const answer = session
-      .onThrowAwayChannel('lock', (channel) => channel.checkQueue(this.ownQueue))
-      .then(
-        () => true,
-        (error: unknown) => {
-          session.end(amqpErrorOf(error, { what: 'asking for the lock', on: 'channel' }));
-          return false;
-        },
-      );
-    const echo = this.options.control?.hearsEcho(finished.signal) ?? true;
-    const isHeld = await Promise.race([Promise.all([answer, echo]).then((all) => all.every(Boolean)), overdue]);
-    finished.abort();
-    return isHeld;
+    return this.active === null || isLockHeld(this.active.session, this.ownQueue, this.options.control);
   }
 
   /**
@@ -386,22 +339,10 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       this.sizes.prefer(session);
       this.answers.attach(session);
     }
-    await this.acquireLock(session);
+    await this.waitForLock(session);
     const freshBroker = await this.topology.isFresh(session);
-    await this.declareAll(session);
-    const entries = await session.openEssential('publish', 'entries', { confirm: true });
-    const exchange = this.options.topology.entriesExchange;
-    const renewal = new QueueRenewal(
-      session,
-      () => this.memberQueues(),
-      (queue) => this.renewQueue(session, queue),
-    );
-    const publisher = new EntriesPublisher(entries, exchange, {
-      bindAgain: () => this.redeclare(session),
-      noteConfirmed: () => renewal.noteConfirmed(),
-      noteWaiting: (oldest, how) => renewal.noteWaiting(oldest, how),
-      noteRefused: (batch) => renewal.noteRefused(batch),
-    });
+    await this.declarations.declareAll(session);
+    const publisher = await this.declarations.openPublisher(session);
     // A master with a fixed role has no control connection, so its announcements use this session.
     if (this.options.control === undefined) await this.outbox.attach(session, 'control');
     await this.consumeOwnQueue(session, 'replies');
@@ -416,14 +357,12 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
     return message.type === 'entries' ? this.options.tracing?.headersOf(message.records) : undefined;
   }
 
-  private async acquireLock(session: AmqpSession): Promise<void> {
+  private async waitForLock(session: AmqpSession): Promise<void> {
     // After `yieldLock`, this waits while the lock is left to other processes.
     await this.rest(session);
     const { repliesQueue } = this.options.topology;
-    const retriable = (error: AmqpError) => error.code === 'locked';
-    const onFailure = (error: AmqpError) => {
+    this.ownQueue = await acquireLock(session, repliesQueue, (isUndecided) => {
       if (this.isClosed) return;
-      const isUndecided = error instanceof LockedError && !error.isHeld;
       if (isUndecided && !this.isUndecided) this.events.trace('info', 'lock.undecided', { queue: repliesQueue });
       this.isUndecided = isUndecided;
       // A standby's session does not get past this step, so nothing else would clear an earlier failure.
@@ -431,41 +370,9 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       this.becomeLockedOut('info', 'lock.waiting', repliesQueue);
       if (this.options.control !== undefined) return;
       this.standbyListener.listen(session).catch((error: unknown) => this.events.callbackThrew(error));
-    };
-    this.ownQueue = await session.retry('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
-      takeExclusive(session, repliesQueue, REPLIES_QUEUE, takeLock),
-    );
+    });
     this.isUndecided = false;
     await this.standbyListener.close();
-  }
-
-  private async declareAll(session: AmqpSession): Promise<void> {
-    const retriable = (error: AmqpError) => error.code === 'mismatch';
-    const options = { policy: DECLARE_RETRY, retriable, onFailure: (error: AmqpError) => this.reportMismatch(error) };
-    await session.retry('declare', options, (channel) =>
-      this.options.holdsLog()
-        ? this.topology.declareAll(session, channel, this.options.members())
-        : this.topology.declareControl(channel),
-    );
-    this.lastMismatch = null;
-    this.tellTrouble(null);
-  }
-
-  /** Declares everything again. Concurrent calls, as for several returned batches, share one attempt. */
-  private redeclare(session: AmqpSession): Promise<void> {
-    this.redeclaring ??= this.declareAll(session).finally(() => {
-      this.redeclaring = null;
-    });
-    return this.redeclaring;
-  }
-
-  private memberQueues(): readonly string[] {
-    return this.options.members().map((node) => this.options.topology.entriesQueue(node));
-  }
-
-  private async renewQueue(session: AmqpSession, queue: string): Promise<void> {
-    await this.topology.discard(session, queue);
-    await this.declareAll(session);
   }
 
   /**
@@ -511,13 +418,6 @@ export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, Mast
       if (error instanceof AmqpError) return;
       this.events.callbackThrew(error);
     }
-  }
-
-  private reportMismatch(error: AmqpError): void {
-    const level = error.message === this.lastMismatch ? 'debug' : 'error';
-    this.lastMismatch = error.message;
-    this.events.trace(level, 'exchange.mismatch', { reason: error.message });
-    this.tellTrouble(error.message);
   }
 }
 
