@@ -6,8 +6,9 @@ import { provideBroker } from '#launcher/broker/provide';
 import { BenchSession } from './load/session';
 import type { Options } from './options';
 import type { Budget } from './recorders/way';
+import { budgetPlot } from './report/budget';
+import { nameOf, type Plot, plotsOf } from './report/plot';
 import { describeCommit, describeMachine, type Run, systemLoad, tableOf } from './report/report';
-import { allPlots } from './report/run-plots';
 import type { Measurement, Row, RowResult, Series } from './row';
 import { amqpAppends, streamCost } from './rows/amqp';
 import { appendCpu } from './rows/append-cpu';
@@ -210,4 +211,10 @@ export function writeJson(path: string, value: unknown): void {
 
 export function say(text: string): void {
   process.stderr.write(`${text}\n`);
+}
+
+/** Every plot of a run, by the name of its file. */
+function allPlots({ series, budgets }: Run, saved: Run | null): (readonly [string, Plot])[] {
+  const budget = budgets === undefined ? [] : [budgetPlot(budgets, saved?.budgets)];
+  return [...plotsOf(series), ...budget.map((plot) => [nameOf(plot.title), plot] as const)];
 }

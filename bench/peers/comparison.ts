@@ -4,6 +4,10 @@
  * round. The order is reversed from round to round, so that other load on the machine affects all of them.
  */
 
+import { createReadStream, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
+import { nullIfMissing } from '#process/system-error';
 import type { Options } from '../options';
 import { describeCommit, describeMachine, shown, systemLoad } from '../report/report';
 import { Contender, type Side } from './contender';
@@ -12,7 +16,6 @@ import { syncOnce, untilQuiet } from './machine';
 import { nats } from './nats';
 import { installOfficialClients } from './official/install';
 import { ownSystem } from './own';
-import { cacheFilesIn } from './page-cache';
 import {
   type Access,
   APPEND_LOADS,
@@ -201,4 +204,17 @@ function takes({ title }: System, { operations = [] }: Access, load: LoadName): 
 function warmUpKindOf(load: LoadName): 'one' | 'many' | 'bulk' {
   if (load === 'bulk' || load === 'readLong' || load === 'readManyLong') return 'bulk';
   return LOADS[load].clients === 1 || 'perSecond' in LOADS[load] ? 'one' : 'many';
+}
+
+/**
+ * Brings a system's files into the page cache. A virtual machine may evict what was idle while the other
+ * systems were filled, and a read would then measure the disk for the system that was filled first.
+ */
+async function cacheFilesIn(directory: string): Promise<void> {
+  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const file = createReadStream(join(entry.parentPath, entry.name), { highWaterMark: 2 ** 20 });
+    // The system may delete a file meanwhile.
+    await finished(file.resume()).catch(nullIfMissing);
+  }
 }

@@ -6,10 +6,10 @@
  * ../input/produce.ts appends the units in order.
  */
 
+import { isBookkeeping } from '#protocol/bookkeeping';
 import { checkEncoding } from '../command-line/argument';
 import { type Context, defineCommand, given } from '../command-line/command';
 import { type Batches, mapBatches } from '../input/batches';
-import { isOfConsumer, withConditionalPositions } from '../input/dropped-positions';
 import type { Bytes } from '../input/encoding';
 import { eventTextsIn } from '../input/event-texts';
 import { type Changes, type ExportedEntry, exportedEntryIn } from '../input/exported-entry';
@@ -17,6 +17,7 @@ import { type ImportRun, importAdvice } from '../input/import-advice';
 import { arraysIn, IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input/import-options';
 import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
+import type { InputEntry } from '../input/produce';
 import { type InputUnit, type Produced, produce } from '../input/produce';
 import { type Mapping, RawEvents } from '../input/raw-event';
 import { importedStream, SKIPPED, type StreamOf } from '../input/stream-names';
@@ -162,4 +163,28 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
     }
     return exported;
   });
+}
+
+/**
+ * Prepares the consumers' bookkeeping entries for `rlog import --drop-positions`.
+ *
+ * ../input/exported-entry.ts has already reset each position to 0. The master accepts a position only
+ * together with an expected version. If the input has no versions, they are counted from 0, so the input must
+ * then begin at the start of the consumer's stream.
+ */
+function withConditionalPositions(input: Batches<InputUnit>): Batches<InputUnit> {
+  /** The last version of each consumer's stream in the input so far. */
+  const versions = new Map<string, number>();
+  const importable = (entry: InputEntry): InputEntry => {
+    if (entry.stream === undefined || !isOfConsumer(entry)) return entry;
+    const expectedVersion = entry.expectedVersion ?? versions.get(entry.stream) ?? 0;
+    versions.set(entry.stream, expectedVersion + 1);
+    return entry.position === undefined ? entry : { ...entry, expectedVersion };
+  };
+  return mapBatches(input, ([first, ...others]): InputUnit => [importable(first), ...others.map(importable)]);
+}
+
+/** Returns whether the entry is a consumer's position or fence. */
+function isOfConsumer(entry: InputEntry): boolean {
+  return entry.stream !== undefined && isBookkeeping(entry);
 }

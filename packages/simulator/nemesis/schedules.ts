@@ -10,7 +10,8 @@
  * - `figure 8`: Two masters take turns, each with a slow disk and a few followers (figure 8 of the Raft
  *   paper).
  *
- * The other schedules are in border-schedules.ts, memory-schedules.ts, bit-rot.ts and fallback-lock.ts.
+ * `bit rot` and `fallback lock` are described below. The other schedules are in border-schedules.ts and
+ * memory-schedules.ts.
  *
  * `nemesis.plan` runs a step after a delay in milliseconds. `when` runs a step once a condition holds or a
  * timeout has passed, so the step cannot rely on the condition. Neither runs its step after the cluster is
@@ -18,10 +19,10 @@
  * lets it back.
  */
 
+import { includesVoter } from '#protocol/voters';
+import { Violation } from '../checks/violation';
 import { isElected, leadingMaster, when } from '../checks/watching';
-import { bitRot } from './bit-rot';
 import { bootstraps, configurationChanges, lostMajority, splitVotes } from './border-schedules';
-import { fallbackLock } from './fallback-lock';
 import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
 import type { Schedule } from './profile';
@@ -232,5 +233,82 @@ function figure8(nemesis: Nemesis): void {
         });
       });
     });
+  }
+}
+
+/**
+ * The `bit rot` schedule damages single committed records, in addition to the random faults (rule R1 in
+ * checks/README.md). Each round damages the same record on several nodes. It always leaves an intact copy on
+ * a voting secondary, so that the record can be repaired. That copy lasts, because these runs lose no store
+ * and remove no member (profile.ts).
+ */
+function bitRot(nemesis: Nemesis): void {
+  const { random, world, nodes } = nemesis;
+  const round = (): void => {
+    const { base, hardState } = world.diskOf(random.pick(nodes));
+    // Half of the rounds pick one of the newest records, because those are the records that a candidate may
+    // lack.
+    const index = hardState.commit - random.below(random.chance(0.5) ? 3 : hardState.commit - base + 1);
+    for (const node of nodes) if (random.chance(0.7)) flip(nemesis, node, index);
+    nemesis.plan(random.between(50, 1_500), round);
+  };
+  nemesis.startRandom();
+  round();
+}
+
+function flip(nemesis: Nemesis, node: string, index: number): void {
+  const { world, profile } = nemesis;
+  const disk = world.diskOf(node);
+  if (index <= disk.base || index > disk.hardState.commit) return;
+  const voters = disk.outline.newestConfiguration().members?.voters ?? [];
+  const keepsCopy = (other: string): boolean => {
+    const { store, hardState, damaged } = world.diskOf(other);
+    return (
+      other !== node &&
+      includesVoter(voters, { node: other, store }) &&
+      hardState.commit >= index &&
+      !damaged.has(index)
+    );
+  };
+  if (!profile.secondaries.some(keepsCopy)) return;
+  nemesis.note('flip a bit', `${node} ${index}`);
+  disk.damaged.add(index);
+}
+
+/** The time that the brokers need to give the host up, and the standby to take the lock. */
+const OUTAGE_MS = 20_000;
+/** The time that the loser of an election needs to release the lock. */
+const SETTLE_MS = 10_000;
+
+/**
+ * The `fallback lock` schedule moves the lock to a fallback name, and checks that it has a single holder
+ * afterwards (rule `lock` in checks/README.md).
+ *
+ * The lock is an exclusive queue. When the master's host is lost, the standby skips the dead queue and takes
+ * the lock under another name. After a power loss the first name is free again. After a partition both
+ * masters hold a name until one of them is deposed.
+ *
+ * Finally the brokers raise an alarm. It blocks the publish with which a master probes a lock queue, and the
+ * master must not conclude from that silence that the lock is free.
+ */
+function fallbackLock(nemesis: Nemesis): void {
+  const { random, world, profile } = nemesis;
+  when(nemesis, () => leadingMaster(nemesis) !== null, loseHost);
+
+  function loseHost(): void {
+    nemesis.breakHostOf(world.broker.holder ?? '', OUTAGE_MS, ['power loss', 'partition']);
+    nemesis.plan(OUTAGE_MS + SETTLE_MS, () => {
+      // `block` raises the brokers' alarm, and names no node.
+      nemesis.act('block', '');
+      if (random.chance(0.3)) nemesis.act('kill', random.pick(profile.masters));
+      checkHolders();
+    });
+  }
+
+  function checkHolders(): void {
+    // A master is up while it believes that it has the lock.
+    const holders = profile.masters.filter((node) => world.masterOf(node)?.isUp);
+    if (holders.length > 1) throw new Violation('lock', `${holders.join(' and ')} both hold the lock`);
+    nemesis.plan(20, checkHolders);
   }
 }

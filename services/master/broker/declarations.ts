@@ -60,7 +60,9 @@ export class Declarations {
     return this.redeclaring;
   }
 
-  /** Opens the publisher of batches, which binds the queues again or recreates one if batches do not arrive. */
+  /**
+   * Opens the publisher of batches, which binds the queues again or recreates one if batches do not arrive.
+   */
   async openPublisher(session: AmqpSession): Promise<EntriesPublisher> {
     const entries = await session.openEssential('publish', 'entries', { confirm: true });
     const renewal = new QueueRenewal(

@@ -355,7 +355,7 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   /**
    * Returns a message that says why this master is not ready, or null if it is ready.
    *
-   * A log whose nodes are all ready should survive the loss of one node (members/learners.ts). So while any
+   * A log whose nodes are all ready should survive the loss of one node (members/promotions.ts). So while any
    * node lacks its vote, at least one node must report that it is not ready. If no member does so, the master
    * does.
    */

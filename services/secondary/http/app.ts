@@ -7,20 +7,24 @@ import type Koa from 'koa';
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
 import { createHttpApp, type HttpAdapterSettings } from '#http/app';
+import type { BodyBounds } from '#http/body/raw';
+import { createSmallBodyReader } from '#http/body/small-json';
 import { ownLogId } from '#http/expected-log';
 import type { Operations } from '#http/openapi/operation';
 import { addDocumentRoutes } from '#http/pages/document-routes';
 import { addIndexRoute } from '#http/pages/index-route';
 import { addProblemRoutes } from '#http/pages/problem-routes';
 import { addProbeRoutes } from '#http/probe-routes';
+import { invalidRequest, sendProblem } from '#http/problem';
 import { addReadingRoutes } from '#http/reading/routes';
+import { parseBody, requestFaults } from '#http/request-faults';
 import { addBackupRoute } from '#node/backup/route';
 import type { MetricsPage } from '#node/metrics/page';
 import { addMetricsRoute } from '#node/metrics/route';
 import { forwardToMaster } from '#node/peers/master-forwarder';
 import { addConsoleRoutes } from '#node/peers/routes';
 import { CLIENT_LIMITS } from '#process/node-settings';
-import { addFaultRoutes } from './fault-routes';
+import { faultChangeSchema } from '../faults/settings';
 import { addMasterRoutes, masterOrNone } from './master-routes';
 import type { SecondaryPort } from './ports';
 
@@ -83,4 +87,29 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
 function operationsOfSecondary(): Operations {
   const { SECONDARY_OPERATIONS } = require('./operations') as typeof import('./operations');
   return SECONDARY_OPERATIONS;
+}
+
+/**
+ * Serves `GET /faults` and `PUT /faults`, which show and change the faults injected into a secondary. An
+ * invalid PUT changes nothing.
+ */
+function addFaultRoutes(router: Router, secondary: SecondaryPort, bounds: BodyBounds): void {
+  const readBody = createSmallBodyReader(bounds);
+  router.get('/faults', (ctx) => {
+    ctx.body = secondary.faults();
+  });
+  router.put('/faults', async (ctx) => {
+    const body = await readBody(ctx);
+    if ('problem' in body) {
+      sendProblem(ctx, body.problem);
+      return;
+    }
+    const change = parseBody(faultChangeSchema, body.value);
+    if (!change.success) {
+      sendProblem(ctx, invalidRequest(requestFaults(change.error, faultChangeSchema)));
+      return;
+    }
+    secondary.setFaults(change.data);
+    ctx.body = secondary.faults();
+  });
 }

@@ -8,11 +8,11 @@ import { VERSION } from '#process/version';
 import { PROBE_PATHS } from '../probe-routes';
 import { PROBLEM_MEDIA_TYPE } from '../problem';
 import { PROBLEM_KINDS, type ProblemRow } from '../problem-kinds';
+import type { Example } from './examples';
 import { SECTIONS } from './examples';
 import type { Contents, DescribedResponse, Operation, Operations } from './operation';
 import { problemSchemaId, problemSchemas } from './problem-schemas';
 import { widen } from './widen';
-import { withExample } from './with-examples';
 
 /** A part of the document. */
 export type Json = Readonly<Record<string, unknown>>;
@@ -224,4 +224,36 @@ function problemResponses(kinds: readonly ProblemRow[]): Json {
     return [status, { description, content: { [PROBLEM_MEDIA_TYPE]: { schema } } }];
   });
   return Object.fromEntries(responses) as Json;
+}
+
+/**
+ * Adds an example request to an operation of the document, so that tools build a request that works.
+ *
+ * Postman needs two import settings for that: generate parameters from examples, and turn optional parameters
+ * off. Otherwise it sends every parameter with an invented value.
+ */
+function withExample(operation: Json, example: Example): Json {
+  const { parameters, requestBody } = operation as {
+    readonly parameters?: readonly Json[];
+    readonly requestBody?: { readonly content: Readonly<Record<string, Json>> };
+  };
+  return {
+    ...operation,
+    ...(parameters && { parameters: parameters.map((parameter) => parameterWith(parameter, example)) }),
+    ...(requestBody && { requestBody: { ...requestBody, content: contentWith(requestBody.content, example) } }),
+  };
+}
+
+function parameterWith(parameter: Json, { parameters = {} }: Example): Json {
+  return { ...parameter, example: parameters[String(parameter.name)] };
+}
+
+function contentWith(content: Readonly<Record<string, Json>>, { json, lines }: Example): Json {
+  const examples: Json = {
+    'application/json': json,
+    'application/x-ndjson': lines?.map((line) => `${JSON.stringify(line)}\n`).join(''),
+  };
+  return Object.fromEntries(
+    Object.entries(content).map(([mediaType, media]) => [mediaType, { ...media, example: examples[mediaType] }]),
+  );
 }

@@ -6,8 +6,24 @@
  * produces, and accepts a line only if `JSON.parse` would find the same values in it. The other functions
  * expect a valid line, and stop before the message.
  */
-import type { Entry, Part } from '../entry';
-import { KEYS } from './keys';
+import type { Entry, EveryField, Part } from '../entry';
+
+const encoder = new TextEncoder();
+
+/** The bytes that precede each member's value in an entry's JSON line, in the order of the line. */
+const KEYS = {
+  seq: encoder.encode('{"seq":'),
+  epoch: encoder.encode(',"epoch":'),
+  id: encoder.encode(',"id":'),
+  ts: encoder.encode(',"ts":'),
+  part: encoder.encode(',"part":['),
+  stream: encoder.encode(',"stream":'),
+  version: encoder.encode(',"version":'),
+  type: encoder.encode(',"type":'),
+  headers: encoder.encode(',"headers":'),
+  position: encoder.encode(',"position":'),
+  message: encoder.encode(',"message":'),
+} satisfies EveryField<Entry>;
 
 /** The members of an entry that replication and the indexes use. */
 export type EntryHead = Pick<Entry, 'seq' | 'epoch' | 'id' | 'part' | 'stream' | 'version' | 'position'>;

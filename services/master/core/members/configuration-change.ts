@@ -28,7 +28,7 @@ export interface WantedConfiguration {
   readonly self: Voter;
   readonly members: readonly string[];
   /**
-   * The learners. They are promoted before other members, because they already report ready (learners.ts).
+   * The learners. They are promoted before other members, because they already report ready (promotions.ts).
    */
   readonly learners?: readonly Voter[];
   /** Returns the member's current store if the member is up and has caught up, and null otherwise. */

@@ -77,7 +77,7 @@ export class ConfChanges {
   }
 
   /**
-   * Updates the index that a member must hold to count as caught up (members/catch-up-target.ts), and then
+   * Updates the index that a member must hold to count as caught up (members/promotions.ts), and then
    * the learners. It must be called on every tick.
    * @returns true if a member's readiness has changed, which the leader has to announce
    */

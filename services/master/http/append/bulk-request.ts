@@ -1,6 +1,6 @@
 /**
  * Parses the NDJSON body of an atomic bulk append. Each line is an entry, a JSON string (a bare message) or a
- * check (check-line.ts). Empty lines are skipped. All faults are reported at once, each with its line number.
+ * check. Empty lines are skipped. All faults are reported at once, each with its line number.
  *
  * The lines are not validated by a generic schema, because a request of 100 entries spends most of its time
  * here. A valid line costs one `JSON.parse` and two tests of its fields. Only an invalid line costs more.
@@ -11,6 +11,7 @@ import { unknownNames } from '#http/request-faults';
 import type { Check } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import {
+  type EveryField,
   FIELD_RULES,
   fieldFaults,
   messageBytesMaxOf,
@@ -18,7 +19,6 @@ import {
   type NewEntry,
   newEntryOf,
 } from '#protocol/entry';
-import { checkFaults, ONLY_CHECKS } from './check-line';
 import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine, SLICE_LINES_MAX } from './lines';
 
 /** The most entries that one request may have. A single step of the core adds all of them to the log. */
@@ -170,4 +170,32 @@ class LineReader implements BulkLines {
  */
 export function isLarger(message: string, bytesMax: number): boolean {
   return message.length * 3 > bytesMax && Buffer.byteLength(message) > bytesMax;
+}
+
+const FIELDS = ['stream', 'expectedVersion'] as const;
+const NAMES: readonly string[] = [...FIELDS, 'check'];
+/** A fault quotes at most this many characters of an unknown field name. */
+const NAME_LENGTH_MAX = 80;
+
+/** The fault of an append whose lines are all checks. */
+const ONLY_CHECKS: RequestFault = {
+  path: '',
+  message: 'the append has only checks: it must have an entry too; to learn a version, read GET /streams/NAME',
+};
+
+/**
+ * Validates a *check*: a line of an atomic append that requires a stream to have a given version, and writes
+ * nothing.
+ */
+function checkFaults(line: { readonly check: unknown }): readonly RequestFault[] {
+  if (line.check !== true) return [{ path: 'check', message: 'must be true; leave it out of an entry' }];
+  const fields = line as unknown as EveryField<NewEntry>;
+  const faults: RequestFault[] = [];
+  for (const path of FIELDS) {
+    const message = fields[path] === undefined ? 'must be given in a check' : FIELD_RULES[path](fields[path], fields);
+    if (message !== null) faults.push({ path, message });
+  }
+  const other = Object.keys(line).find((name) => !NAMES.includes(name));
+  const message = 'is not for a check, which has only stream and expectedVersion, and writes nothing';
+  return other === undefined ? faults : [...faults, { path: other.slice(0, NAME_LENGTH_MAX), message }];
 }
