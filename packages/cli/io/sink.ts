@@ -2,7 +2,7 @@
  * Writes the output of `rlog export` or `rlog backup` directly to a *sink*: standard output, a pipe or a
  * device.
  *
- * A regular file is written under a temporary name and then moved into place (backup/new-file.ts). A sink
+ * A regular file is written under a temporary name and then moved into place (new-file.ts). A sink
  * must not be replaced in that way.
  */
 import { open, stat } from 'node:fs/promises';
