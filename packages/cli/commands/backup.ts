@@ -101,7 +101,7 @@ export const RESTORE = defineLocal(
 a pipe is copied to TMPDIR.
 
 TIME is ISO 8601 with a zone, a date for its first moment in UTC, or an age such as 2h. --until undoes
-later trims, upgrades and changes of members, and names what the backup no longer has. It never splits
+later trims and changes of members, and names what the backup no longer has. It never splits
 an atomic append: the restore stops before it.
 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
