@@ -14,6 +14,7 @@
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import type { ConsumerInput } from '#protocol/consumer-input';
 import type { ReadWindow } from '#protocol/stream-lookup';
+import { CONSUMER_NAMES_MAX } from '#storage/consumer-names';
 import { CHUNK_BYTES } from '../limits/chunks';
 import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
@@ -41,7 +42,7 @@ export interface ConsumerSummary {
 
 /** The consumers of one node. */
 export class ConsumerList {
-  /** The backlogs that the last request has measured. The next request continues to count from them. */
+  /** The backlogs that earlier requests have measured. The next request continues to count from them. */
   private backlogs = new Map<string, Backlog>();
   /** Resolves when the newest call of `list` has ended. */
   private last: Promise<void> = Promise.resolve();
@@ -60,9 +61,10 @@ export class ConsumerList {
    *
    * Calls run one after another, so that each starts from the backlogs of the previous call. Concurrent calls
    * would each hold their own copy of every consumer's `input` in memory.
+   * @param only the name of the one consumer to measure, or null for all whose names the store knows
    */
-  list(window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
-    const listing = this.last.then(() => this.summaries(window, read));
+  list(window: ReadWindow, read: Read, only: string | null = null): Promise<ConsumerSummary[]> {
+    const listing = this.last.then(() => this.summaries(window, read, only));
     this.last = listing.then(
       () => undefined,
       () => undefined,
@@ -70,13 +72,14 @@ export class ConsumerList {
     return listing;
   }
 
-  private async summaries(window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
-    const backlogs = await this.measured(window, read);
+  private async summaries(window: ReadWindow, read: Read, only: string | null): Promise<ConsumerSummary[]> {
+    const backlogs = await this.measured(only === null ? this.reader.consumers.names.sort() : [only], window, read);
     await read.step(
       () => this.readInput(backlogs, window),
       (bytes) => bytes,
     );
-    this.backlogs = backlogs;
+    const keepsOthers = only !== null && this.backlogs.size <= CONSUMER_NAMES_MAX;
+    this.backlogs = keepsOthers ? new Map([...this.backlogs, ...backlogs]) : backlogs;
     const listed = [...backlogs].filter(([, { isRetired }]) => !isRetired);
     return listed.map(([name, { input, position, count, unread, oldestMs, isCounted, isTrimmed }]) => {
       const lag = count + unread;
@@ -96,8 +99,7 @@ export class ConsumerList {
     });
   }
 
-  private async measured(window: ReadWindow, read: Read): Promise<Map<string, Backlog>> {
-    const names = this.reader.consumers.names.sort();
+  private async measured(names: readonly string[], window: ReadWindow, read: Read): Promise<Map<string, Backlog>> {
     const backlogs = new Map<string, Backlog>();
     for (let at = 0; at < names.length; at += AT_ONCE) {
       const batch = names.slice(at, at + AT_ONCE);

@@ -158,13 +158,12 @@ async function sendConsumers(
   const query = { ...EVERYTHING, ...asked };
   const read = parts.reads.of(ctx);
   read.admit();
-  await search.advance(SEARCH_WAIT_MS);
+  if (name === null) await search.advance(SEARCH_WAIT_MS);
   const position = await parts.shown(ctx, query);
   const isIntact = pinHistory(reader, position.commit);
-  const unsearchedCount = search.left;
+  const unsearchedCount = name === null ? search.left : 0;
   const produce = async () => {
-    const all = await consumers.list(windowOf(position, query), read);
-    const list = name === null ? all : all.filter((each) => each.name === name);
+    const list = await consumers.list(windowOf(position, query), read, name);
     // The first piece is the whole body of a short list. A longer list is serialised piece by piece while it
     // is sent, so only one piece of its text is charged.
     return { list, firstPiece: jsonOf(list.slice(0, PIECE_ITEMS)) };
@@ -185,7 +184,7 @@ async function sendConsumers(
   if (unsearchedCount > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(lastUnsearchedSeq) });
   // The node keeps a limited number of consumers' names. `omittedTo` is the seq of the last entry whose name
   // did not fit, which no longer matters once that entry is trimmed.
-  else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
+  else if (name === null && reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
   sendList(
     ctx,
     position,

@@ -220,6 +220,16 @@ describe('consumers', () => {
     expect((await client.consumers())[1]).toMatchObject({ lag: 0, lagExact: true });
   });
 
+  test('one consumer by name gets all the reads of its requests, and leaves the counts of the others', async () => {
+    log.append(at('mine', 0, { prefix: 'none' }), at('other', 1, { prefix: 'none' }), ...large(14, 'big'));
+    for (const name of ['mine', 'other']) {
+      expect((await get(`/consumers?name=${name}`)).json()).toMatchObject([{ name, lagExact: false }]);
+      expect((await get(`/consumers?name=${name}`)).json()).toMatchObject([{ name, lag: 0, lagExact: true }]);
+    }
+    expect(await client.consumers()).toMatchObject([{ lagExact: true }, { lagExact: true }]);
+    expect((await get('/consumers?name=big')).json()).toEqual([]);
+  });
+
   test('trimmed input is reported, and a consumer without a retained entry stays listed', async () => {
     log.append('orders', at('gone', 1), 'orders', at('late', 1), at('fine', 3), at('other', 0, { stream: 'users' }));
     await client.consumers();
@@ -285,6 +295,8 @@ describe('consumers', () => {
     log.append(at('omitted', 0), 'orders');
     expect((await get('/consumers')).headers['rlog-incomplete']).toBe('too-many');
     await expect(client.consumers()).rejects.toThrow(/more consumers than a node lists/);
+    const byName = await get('/consumers?name=omitted');
+    expect([byName.json(), byName.headers['rlog-incomplete']]).toMatchObject([[{ lag: 1 }], undefined]);
     log.trim(2);
     log.append(at('new', 2));
     expect(await client.consumers()).toMatchObject([{ name: 'new' }]);
