@@ -152,8 +152,7 @@ async function show(name: string, context: Context): Promise<void> {
   const { log, output } = context;
   const stored = await storedConsumer(log, name);
   const listed = await countedConsumer(log, name);
-  if (listed === null)
-    notify(context, `the lag is unknown: the master does not list ${name}, or this token may not read its input`);
+  if (listed === null) notify(context, `the lag is unknown: ${name} is retired, or this token may not read its input`);
   const { position, input, trimmed } = listed ?? (await unlisted(log, stored));
   const counted = input === null || trimmed ? null : listed;
   const { lag = null, lagExact = false, waitingMs = null } = counted ?? {};

@@ -9,6 +9,9 @@ import { InputError } from './input-error';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
+/** A NUL does not tell which of its causes applies, so the advice covers all of them. */
+export const NUL_ADVICE = `remove the NUL, or decompress the input, or ${ENCODING_ADVICE}`;
+
 const UTF8_MARK = Buffer.from('\ufeff');
 /** Every byte order mark begins with this byte or a higher one. */
 const MARK_START_MIN = 0xef;
@@ -57,5 +60,5 @@ function withoutNul(first: Uint8Array): Uint8Array {
   if (at < 0) return first;
   const line = Buffer.from(first.subarray(0, at)).toString().split('\n').length;
   // The error's own line is the one at which to resume, and nothing is stored yet.
-  throw new InputError(1, `begins an input that is not plain text, with a NUL on line ${line}: ${ENCODING_ADVICE}`);
+  throw new InputError(1, `was not stored, because the input has a NUL on line ${line}: ${NUL_ADVICE}`);
 }

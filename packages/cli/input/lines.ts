@@ -4,9 +4,8 @@
  * `node:readline` is not used, for two reasons. From Node 24 on it also ends a line at U+2028 and U+2029,
  * which a message may contain. It also replaces invalid UTF-8 instead of refusing it.
  */
-import { ENCODING_ADVICE } from '#process/text-decoder';
 import type { Batches } from './batches';
-import { asUtf8, type Bytes } from './encoding';
+import { asUtf8, type Bytes, NUL_ADVICE } from './encoding';
 import { InputError } from './input-error';
 
 export const LINE_FEED = 0x0a;
@@ -86,7 +85,7 @@ export class PendingText {
 
 function decodeLine(bytes: Uint8Array, line: number): string {
   // PowerShell's `>>` can append UTF-16 to a UTF-8 file, and the decoder would accept that with its NULs.
-  if (bytes.includes(0)) throw new InputError(line, `is not plain text, because it has a NUL: ${ENCODING_ADVICE}`);
+  if (bytes.includes(0)) throw new InputError(line, `has a NUL: ${NUL_ADVICE}`);
   try {
     return decoder.decode(bytes);
   } catch {

@@ -88,7 +88,7 @@ it('shows a retired consumer without a lag, and says why', async () => {
   expect(await rlog('consumer mailer')).toMatchObject({
     code: 0,
     out: 'mailer\t1\t--stream a\t?\t?\n',
-    complaints: expect.stringContaining('the master does not list mailer'),
+    complaints: expect.stringContaining('mailer is retired'),
   });
 });
 

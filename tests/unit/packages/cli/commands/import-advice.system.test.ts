@@ -141,7 +141,7 @@ describe.each([['append'], ['import', '--raw']].map((args) => [args]))('the advi
 
   it('asks for UTF-8 in place of UTF-16 without a byte order mark', async () => {
     const refused = await piped(Buffer.from(TEXT, 'utf16le'));
-    expect(refused).toMatchObject(refusal(/a NUL on line 1: save it as UTF-8/));
+    expect(refused).toMatchObject(refusal(/a NUL on line 1: .*decompress.*save it as UTF-8/));
     expect(await resumed(refused, Buffer.from(TEXT))).toMatchObject({ code: 0 });
     expect(await messages()).toEqual(['"a"', '"é"']);
   });
