@@ -1,7 +1,7 @@
 /**
  * Converts the issues that zod finds in a request to the validation errors (`RequestFault`) that the client
  * gets. An unknown field or parameter is an error too, so that a typo is not silently ignored. The error
- * suggests a known name if one is similar.
+ * lists the known names.
  */
 
 import type { z } from 'zod';
