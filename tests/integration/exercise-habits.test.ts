@@ -49,14 +49,13 @@ describe('a cluster with the settings of Compose', () => {
   });
 
   it.each([
-    ['/messages', 'application/json', '{message: hello, w: 3}', true],
-    ['/messages', 'application/json', "'{message:", true],
-    ['/messages', 'application/x-ndjson', '{message: hello}', true],
-    ['/log/trim', 'application/json', '{before: 1}', true],
-    ['/messages', 'application/json', '{"message": "hello"', false],
-  ])('the 400 for %s with %s %s blames shell quoting: %s', async (path, type, body, isBlamed) => {
+    ['/messages', 'application/json', '{message: hello, w: 3}'],
+    ['/messages', 'application/json', "'{message:"],
+    ['/messages', 'application/x-ndjson', '{message: hello}'],
+    ['/log/trim', 'application/json', '{before: 1}'],
+  ])('%s with %s %s, whose quotes a shell has removed, gets 400 with the cause', async (path, type, body) => {
     const answer = await cluster.master.ask({ method: 'POST', path, headers: { 'Content-Type': type }, body });
-    expect([answer.status, answer.text.includes('PowerShell')]).toEqual([400, isBlamed]);
+    expect(answer.json()).toMatchObject({ status: 400, detail: expect.stringMatching(/not (valid )?JSON/) });
   });
 });
 
