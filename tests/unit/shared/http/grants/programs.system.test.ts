@@ -146,6 +146,16 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
   expect(await rlog('shipping', 'consumer retire shipping.worker --yes')).toMatchObject({ code: 0 });
 });
 
+test('rlog warns if a trimmed input is hidden from the grant', async () => {
+  const position = { stream: 'shipping.cards', expectedVersion: 0, position: 2, w: 'majority' };
+  await log.clientOf('api').append(JSON.stringify({ stream: 'orders.card-1' }), position);
+  await log.ask('api', 'POST /log/trim', { before: (await shipping.append('m', { stream: 'shipping.1' })).seq });
+  expect(await rlog('shipping', 'consumer rewind shipping.cards --to oldest --yes')).toMatchObject({
+    code: 0,
+    complaints: expect.stringContaining('this token may not read it'),
+  });
+});
+
 test("a consumer's lag is shown only to a grant that reads its stream and its input", async () => {
   const api = log.clientOf('api');
   const inputs = { 'shipping.own': INPUT, 'shipping.cards': { stream: 'orders.card-1' }, 'shipping.all': {} };
