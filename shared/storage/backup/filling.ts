@@ -182,7 +182,7 @@ export class Filling implements RecordSink {
     } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
     // For an erasure, `bootstrap` has already written the format record.
-    else if (control !== null && this.options.erasure === undefined)
+    else if (control?.control === 'format' && this.options.erasure === undefined)
       this.records.push(controlRecord(position, control));
   }
 
