@@ -27,7 +27,7 @@ const HELD_BYTES_MAX = EVENT_MIB_MAX * 2 ** 20;
 const AMBIGUOUS =
   'makes the input ambiguous, because it has an array beside other top-level values: add --keep-arrays if each such array is one event, or --split-arrays if its elements are the events. If an earlier import has stored them one way, the other option stores them again';
 
-/** What the user has declared top-level arrays to be, or null if no option says it. */
+/** The meaning that an option gives to top-level arrays, or null if no option is given. */
 export type Arrays = 'rows' | 'lists' | null;
 
 /**
