@@ -28,11 +28,14 @@ import { abortedError, isRefusal, RefusedError } from './errors';
 import { checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
+import { CONSISTENCY, type Consistency, consistencyOf, explained } from './read/consistency';
+import { withPositionsDefault } from './read/filter';
 import { findId } from './read/find-id';
 import { GatheredReads } from './read/gathered-reads';
+import { entryAtAnyNode, type GetOptions } from './read/get';
 import { holding } from './read/holding';
 import { CONSUMERS, type ConsumersOptions, consumersOf, STREAMS, type StreamsOptions, streamsOf } from './read/lists';
-import { fromOldest } from './read/oldest';
+import { fromOldest, type Resolved } from './read/oldest';
 import { type RangeOptions, RangeRead, READ, type ReadOptions } from './read/read';
 import { ReadRouter } from './read/read-router';
 import { Session } from './read/session';
@@ -53,7 +56,7 @@ import type { UpdateResult } from './streams/update-result';
 import { baseUrlsOf } from './transport/address';
 import type { CallOptions } from './transport/call';
 import { transportOf } from './transport/choice';
-import { type Exchange, Nodes, type RequestOptions } from './transport/nodes';
+import { Nodes, type RequestOptions } from './transport/nodes';
 import type { RequestSpec } from './transport/request-spec';
 import type { TokenSource } from './transport/token';
 import { CallOrder } from './values/call-order';
@@ -81,8 +84,9 @@ export interface ClientOptions {
   readonly token?: string | TokenSource | undefined;
   /**
    * How long a call retries consecutive failures, or waits at a node that answers nothing, in milliseconds.
-   * The default is 30,000. Time in which your process is suspended, or its event loop is blocked, does not
-   * count, apart from the first moments of each such pause.
+   * A read that no master confirms fails after this time too. The default is 30,000. Time in which your
+   * process is suspended, or its event loop is blocked, does not count, apart from the first moments of each
+   * such pause.
    */
   readonly retryMs?: number | undefined;
   /**
@@ -95,14 +99,15 @@ export interface ClientOptions {
 /** The options of `RlogClient.events`. */
 export interface EventsOptions {
   /**
-   * Whether a read fails at an entry whose type has no schema. The default is false: the view yields such an
-   * entry, and accessing its `value` throws.
+   * Whether a read, an update or a handler fails at an entry whose type has no schema. The default is true.
+   * With false, the view yields such an entry, and accessing its `value` throws.
    */
   readonly strict?: boolean | undefined;
 }
 
 const CLIENT: Names<ClientOptions> = { urls: true, token: true, retryMs: true, fetch: true };
 const CALL: Names<CallOptions> = { signal: true, timeoutMs: true };
+const GET: Names<GetOptions> = { ...CALL, ...CONSISTENCY };
 const WAIT: Names<WaitOptions> = { ...CALL, w: true };
 
 const RETRY_MS = 30_000;
@@ -158,7 +163,7 @@ export class RlogClient {
     this.gathered = new GatheredReads(this.router);
     this.streamLog = {
       appendMany: async (lines, call, holds) => this.appender.appendMany(linesOf(lines), call, holds),
-      streamInfo: (name, call) => this.streamInfo(name, call),
+      streamInfo: (name, call) => streamInfoOf(this.router, name, this.withMinSeqPosition(call)),
       wait: (event, call) => this.nodes.wait(event, call),
       pages: (starts, params, call) => this.gathered.read(starts, params, call),
       range: (read, holds) => this.rangeOf(read, [], [holds ?? []].flat()),
@@ -202,6 +207,9 @@ export class RlogClient {
    * connection, the read resumes at any node. It never skips a selected entry or mixes entries from two
    * histories of the log, but throws instead.
    *
+   * By default the read is linearizable: it shows every append that was acknowledged before the call, and only
+   * committed entries. If no master confirms that within `retryMs`, it fails.
+   *
    * Concurrent reads share requests if each reads one `stream` to its end, without a filter.
    */
   read(options: ReadOptions & OfStreams): AsyncGenerator<Entry & InStream, void>;
@@ -211,9 +219,9 @@ export class RlogClient {
   }
 
   /**
-   * Yields an event for each existing entry and then for each new entry, until you leave the loop or abort
-   * the `signal`. A `reset` event says that entries were discarded or trimmed. To resume later, save an
-   * event's `token` and pass it as `after`.
+   * Yields an event for each committed entry, first the existing and then the new ones, until you leave the
+   * loop or abort the `signal`. A `reset` event says that entries were discarded or trimmed. To resume later,
+   * save an event's `token` and pass it as `after`.
    */
   tail(options?: UnfilteredTailOptions): AsyncGenerator<TailEvent, void>;
   /**
@@ -224,15 +232,21 @@ export class RlogClient {
   // The first signature is repeated here, because `ReturnType` takes the last one.
   tail(options?: UnfilteredTailOptions): AsyncGenerator<TailEvent, void>;
   tail(options: FilteredTailOptions = {}): AsyncGenerator<TailEvent | TailProgress, void> {
-    return tailOf(this.router, options);
+    return tailOf(this.router, withPositionsDefault(options));
   }
 
   /**
-   * Returns the state of a stream: its version, and its position if the stream is a consumer's. Only
-   * committed entries count, unless `committed` is false. A stream that was never written has version 0.
+   * Returns the state of a stream: its version, and its position if the stream is a consumer's. It is
+   * linearizable by default, as `read` is. A stream that was never written has version 0.
    */
   async streamInfo(name: string, options: StreamInfoOptions = {}): Promise<StreamInfo> {
-    return streamInfoOf(this.router, name, this.withMinSeqPosition(checked('streamInfo', options, STREAM_INFO)));
+    const consistency = consistencyOf(checked('streamInfo', options, STREAM_INFO));
+    const request = this.withMinSeqPosition({ ...options, ...consistency, confirmMs: this.confirmMsOf(consistency) });
+    try {
+      return await streamInfoOf(this.router, name, request);
+    } catch (error) {
+      throw explained(error, { ...consistency, hasPosition: options.minSeq !== undefined });
+    }
   }
 
   /**
@@ -247,7 +261,7 @@ export class RlogClient {
   }
 
   /**
-   * Returns the consumers, sorted by name. Pass `linearizable: true` to learn from the master which of them
+   * Returns the consumers, sorted by name. Only a linearizable list, which is the default, says which of them
    * are `active`.
    */
   async consumers(options: ConsumersOptions = {}): Promise<ConsumerInfo[]> {
@@ -311,13 +325,13 @@ export class RlogClient {
    * validate them too.
    */
   events<Events extends object = Record<string, unknown>>(): EventLog<Events>;
-  /** Returns a JSON view of typed events, which validates each value with the schema of its `type`. */
+  /** Returns a JSON view of typed events, which validates each value with the schema of its `type`. By default it fails at an entry of any other type. */
   events<Schemas extends Readonly<Record<string, Schema>>>(
     schemas: Schemas,
     options?: EventsOptions,
   ): EventLog<{ [Type in keyof Schemas]: ValueOf<Schemas[Type]> }, { [Type in keyof Schemas]: InputOf<Schemas[Type]> }>;
   events(schemas?: Readonly<Record<string, Schema>>, options: EventsOptions = {}): unknown {
-    const { strict = false } = checked('events', options, { strict: true });
+    const { strict = schemas !== undefined } = checked('events', options, { strict: true });
     if (typeof strict !== 'boolean') throw new TypeError(`strict must be true or false, not ${String(strict)}`);
     const parse = schemas === undefined && !strict ? null : eventParserOf(schemas ?? {});
     const requiresType = true;
@@ -326,23 +340,28 @@ export class RlogClient {
   }
 
   /**
-   * Returns the entry with this seq, or null if the node has none. Given a receipt, the call waits until the
-   * node shows that very entry, by default for 10 s.
+   * Returns the entry with this seq, or null if there is none. It is linearizable by default, but needs no
+   * master for an entry that a node knows to be committed. Given a receipt, the call waits until a node shows
+   * that very entry, by default for 10 s.
    * @throws RefusedError `other-history` if the receipt's entry was lost, or `trimmed` if the entry was
    * trimmed
    */
-  async get(entry: EntryRef, options: CallOptions = {}): Promise<Entry | null> {
-    const { timeoutMs } = checked('get', options, CALL);
+  async get(entry: EntryRef, options: GetOptions = {}): Promise<Entry | null> {
+    const { signal, timeoutMs } = checked('get', options, GET);
     if (typeof entry === 'object') return this.session().get(entry, options);
-    // The router asks another node if a stale node answers 404. `expectedStatus` lets the router see that
-    // response, and the 404 becomes an error only after the router has accepted it.
-    const routed = this.router.routeRead((spec, attempt) => this.nodes.exchange(spec, attempt), timeoutMs);
-    const exchange: Exchange = async (spec, attempt) => {
-      const reply = await routed({ ...spec, expectedStatus: 404 }, attempt);
-      if (reply.status === 404) throw await reply.refusal();
-      return reply;
-    };
-    return this.orNull({ path: `/messages/${entry}` }, { ...options, exchange });
+    const consistency = consistencyOf(options);
+    const since = performance.now();
+    const found = await entryAtAnyNode(this.router, entry, consistency, { signal, timeoutMs }).catch(
+      (error: unknown) => {
+        throw explained(error, consistency);
+      },
+    );
+    if (found !== 'undecided') return found;
+    const leftMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
+    // A restricted grant may read one entry by its seq in this form too.
+    for await (const each of this.read({ ...consistency, from: entry, limit: 1, signal, timeoutMs: leftMs }))
+      return each;
+    return null;
   }
 
   /**
@@ -442,33 +461,43 @@ export class RlogClient {
     return { ...options, minSeq: minSeq === undefined ? undefined : this.own.positionOf(minSeq) };
   }
 
-  /** Reads from a node whose log holds all the `required` positions. */
+  private confirmMsOf({ linearizable }: Consistency): number | undefined {
+    return linearizable ? this.nodes.confirmMs : undefined;
+  }
+
+  /** Reads from a node whose log holds all the `required` positions. Only a session's read has any. */
   private readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {
     return Iteration.of((iteration) => fromOldest(options, (range) => this.entriesOf(range, required, iteration)));
   }
 
   private async *entriesOf(
-    options: RangeOptions,
+    options: Resolved<ReadOptions>,
     required: readonly Position[],
     iteration: Iteration,
   ): AsyncGenerator<Entry, void> {
+    const consistency = consistencyOf(checked('read', options, READ), required.length > 0);
+    const confirmMs = this.confirmMsOf(consistency);
+    let hasBegun = false;
     try {
-      const read = this.rangeOf(options, required);
+      const read = this.rangeOf({ ...withPositionsDefault(options), ...consistency, confirmMs }, required);
       const batches = read.canGather ? await read.gather(this.gathered, iteration) : read.batches(iteration);
       for await (const batch of batches) {
+        hasBegun ||= batch.length > 0;
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
           yield entry;
         }
       }
     } catch (error) {
-      if (!iteration.isAbandoned) throw error;
+      if (iteration.isAbandoned) return;
+      const hasPosition = options.minSeq !== undefined || required.some(({ seq }) => seq > 0);
+      throw hasBegun ? error : explained(error, { ...consistency, hasPosition });
     }
   }
 
   /** Returns a read from a node whose log holds the `required` positions and the resume tokens `holds`. */
   private rangeOf(options: RangeOptions, required: readonly Position[], holds?: readonly string[]): RangeRead {
-    const { minSeq } = checked('read', options, READ);
+    const { minSeq } = options;
     const asked = minSeq === undefined ? [] : [this.own.positionOf(minSeq)];
     return new RangeRead(this.router, options, [...asked, ...required], holds);
   }

@@ -33,6 +33,11 @@ export class RlogError extends Error {
   declare readonly ids?: readonly string[];
   /** The id of a failed append's entry, if `ids` has exactly one. */
   declare readonly id?: string;
+  /**
+   * True if a read has failed because no master confirmed it, or no node knew that the entry it waited for is
+   * committed. The read may succeed later, and the message names the option with which it needs no master.
+   */
+  declare readonly unconfirmed?: true;
 
   constructor(
     message: string,

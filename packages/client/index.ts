@@ -42,7 +42,9 @@ export {
 } from './errors';
 export type { EntryRef, Position } from './position';
 export type { ProblemKind } from './problem-kind';
+export type { ConsistencyOptions } from './read/consistency';
 export type { Filter } from './read/filter';
+export type { GetOptions } from './read/get';
 export type { ConsumersOptions, StreamsOptions } from './read/lists';
 export type { ReadOptions } from './read/read';
 export type { Session } from './read/session';

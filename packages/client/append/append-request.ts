@@ -126,7 +126,7 @@ export class AppendRequest {
         mayCopy,
         send: async (spec, original) => {
           const reply = await nodes.send(spec, original);
-          const deliver = this.beginResponse(reply, nodes, tell);
+          const deliver = this.beginResponse(reply, tell);
           const onLine = (line: string): boolean => {
             if (original.signal.aborted) return false;
             this.linesRead += 1;
@@ -152,17 +152,12 @@ export class AppendRequest {
    * Records the headers of a response, and returns a function that passes the outcome of the next line to its
    * append. That function returns false if the request is aborted, or if all appends have been answered.
    */
-  private beginResponse(
-    { baseUrl, headers }: Reply,
-    { lastWrite }: Nodes,
-    tell: Producer['tell'],
-  ): (line: Outcome) => boolean {
+  private beginResponse({ headers }: Reply, tell: Producer['tell']): (line: Outcome) => boolean {
     this.head = parseToken(headers.get('Rlog-Token') ?? '') ?? this.head;
     this.isForwarded = headers.has('Rlog-Master');
     return (line) => {
       const append = this.appends[this.answered];
       if (append === undefined || this.attempt.signal.aborted) return false;
-      if (!(line instanceof RlogError)) lastWrite.record(baseUrl, line);
       const outcome = append.take(this.receiptIfErased(append, line) ?? line);
       // `more` means that this response has further lines for the same append. `unfinished` means that all
       // its lines in this request have succeeded, but that a later request must carry the rest.
@@ -212,7 +207,7 @@ export class AppendRequest {
     return {
       graceMs: isNew ? GRACE_MS.none : graceIfNotNewMs,
       take: () => {
-        const deliver = this.beginResponse(reply, nodes, producer.tell);
+        const deliver = this.beginResponse(reply, producer.tell);
         this.replacedAt = sentAt;
         // The original may have delivered more lines during the grace period, so `unread` may be outdated.
         for (const line of lines.slice(this.linesRead)) if (isTransient(line) || !deliver(line)) break;

@@ -146,7 +146,7 @@ export class Job {
     // report, which would look like a log that has lost entries.
     const { reached } = this;
     const call = { signal };
-    const options = { ...call, linearizable: true };
+    const options = { ...call, linearizable: true } as const;
     try {
       // The tail of a stream reports nothing about later entries of other streams, so the job can only wait
       // for the stream's own last seq.

@@ -32,7 +32,7 @@ export async function observe({ log, job, input, checkpoint }: Waiting): Promise
   // This read begins beyond the end, so it returns nothing and only runs the node's checks. The limit is 2
   // because a read with a limit of 1 is a lookup, for which a node checks the grant only against the entry
   // found, and not against the whole input.
-  const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, limit: 2, linearizable: true, signal };
+  const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, limit: 2, linearizable: true, signal } as const;
   await log.range(nothing, token).batches().next();
   job.token = stored.token ?? token;
   return stored;
@@ -72,7 +72,15 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
 async function answerWaiters({ log, job, input }: Waiting, { position }: Stored): Promise<void> {
   if (!hasWaiters(job)) return;
   const signal = job.stopping;
-  const rest = log.range({ ...input, positions: false, from: position + 1, limit: 1, committed: true, signal });
+  const rest = log.range({
+    ...input,
+    positions: false,
+    from: position + 1,
+    limit: 1,
+    committed: true,
+    linearizable: false,
+    signal,
+  });
   let next: number | undefined;
   try {
     for await (const [entry] of rest.batches()) next ??= entry?.seq;

@@ -81,7 +81,14 @@ export async function* stepsOf(log: StreamLog, source: Source, signal: AbortSign
     const [numberInUnit, unitSize] = part ?? [1, 1];
     unitEnd = seq + unitSize - numberInUnit;
     if (isPlainStream(input) && seq < unitEnd && seq > streamEnd)
-      streamEnd = (await log.streamInfo(input.stream, { minSeq: entry, signal, timeoutMs: log.requestTimeoutMs })).seq;
+      streamEnd = (
+        await log.streamInfo(input.stream, {
+          minSeq: entry,
+          linearizable: false,
+          signal,
+          timeoutMs: log.requestTimeoutMs,
+        })
+      ).seq;
     if (seq === unitEnd || seq === streamEnd) yield close();
   }
 }

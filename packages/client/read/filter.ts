@@ -16,7 +16,10 @@ export interface Filter {
    * given.
    */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** If false, the position and fence entries that consumers write are omitted. The default is true. */
+  /**
+   * Whether to include the position and fence entries that consumers write. The default is false with
+   * `prefix` and in a view, and otherwise true.
+   */
   readonly positions?: boolean | undefined;
 }
 
@@ -73,6 +76,11 @@ function valuesOf<Name extends keyof Filter>(name: Name, option: FilterOptions[N
  */
 export function isFiltering(filter: Filter): boolean {
   return Object.keys(filterQuery(filter)).length > 0;
+}
+
+/** Omits the positions and fences by default if the filter has a prefix, which may match a consumer's name. */
+export function withPositionsDefault<Options extends Filter>(options: Options): Options {
+  return options?.prefix !== undefined && options.positions === undefined ? { ...options, positions: false } : options;
 }
 
 function prefixValues(prefix: string | readonly string[]): readonly string[] {

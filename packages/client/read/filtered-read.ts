@@ -36,6 +36,7 @@ interface Options extends Filter {
   readonly limit?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly confirmMs?: number | undefined;
 }
 
 /** The log's first seq and the last seq that the read covers, as of the first page. */
@@ -84,8 +85,9 @@ export class FilteredRead {
 
   private async nextPage(iteration: Iteration | undefined): Promise<Page> {
     const { page, source } = this;
-    const { signal, timeoutMs } = this.options;
-    const call = page === null ? { timeoutMs, exchange: source.firstExchange } : { exchange: this.resuming(page) };
+    const { signal, timeoutMs, confirmMs } = this.options;
+    const call =
+      page === null ? { timeoutMs, confirmMs, exchange: source.firstExchange } : { exchange: this.resuming(page) };
     const read = (reply: Reply): AsyncIterable<Page> => this.pageOf(reply);
     const pages = source.nodes.stream(() => this.spec(), read, { ...call, signal, iteration, wait: 'bounded' });
     for await (const next of pages) return next;

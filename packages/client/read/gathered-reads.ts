@@ -199,10 +199,7 @@ export class GatheredReads {
     };
     const timer = callers.size > 1 ? setInterval(hedge, HEDGE_INTERVAL_MS) : undefined;
     try {
-      const exchange = this.router.routeRead(
-        (spec, attempt) => nodes.exchange(spec, attempt),
-        request.params.timeoutMs,
-      );
+      const exchange = this.router.route((spec, attempt) => nodes.exchange(spec, attempt), request.params.timeoutMs);
       const reply = await exchange(request.spec, attempt);
       hasBegun = true;
       const pages = request.pagesIn(await reply.json());

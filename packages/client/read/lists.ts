@@ -10,6 +10,7 @@ import type { Exchange, RequestOptions } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
+import { consistencyOf, explained } from './consistency';
 import { filterQuery } from './filter';
 import { holding } from './holding';
 import { numberIn, RESUME_WAIT_MS, type ReadOptions } from './read';
@@ -112,7 +113,7 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
     previousLeft = left;
     if (answersWithSameLeft === STALLED_ANSWERS) {
       // Every node passes a linearizable request on to the master.
-      const remedy = `try another node${options.linearizable ? ', without linearizable' : ''}`;
+      const remedy = `try another node${consistencyOf(options).linearizable ? ', with linearizable: false' : ''}`;
       throw new UnreachableError(`${reply.baseUrl} makes no progress in its search for consumers; ${remedy}`, false);
     }
     options.onProgress?.(left);
@@ -122,18 +123,25 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
   }
 }
 
-function firstPage<Item>(
+async function firstPage<Item>(
   router: ReadRouter,
   { path, query }: RequestSpec,
   options: Located<ConsumersOptions> & Pick<RequestOptions, 'iteration'>,
 ): Promise<Page<Item>> {
-  const { linearizable, minSeq, signal, timeoutMs, iteration } = options;
-  const required = { committed: true, linearizable, minSeq: minSeq?.seq };
+  const { minSeq, signal, timeoutMs, iteration } = options;
+  const consistency = consistencyOf(options);
+  const { linearizable } = consistency;
+  const required = { committed: true, linearizable: linearizable || undefined, minSeq: minSeq?.seq };
   // If `minSeq` identifies its entry, the node's log must hold that very entry, and not just reach its seq.
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
-  const exchange = router.routeRead(holding(router.nodes, holds), timeoutMs);
-  const spec = { path, query: { ...query, ...required }, isForMaster: linearizable === true };
-  return pageOf(router, spec, { signal, timeoutMs, iteration, exchange, wait: 'bounded' });
+  const exchange = router.route(holding(router.nodes, holds), timeoutMs);
+  const spec = { path, query: { ...query, ...required }, isForMaster: linearizable };
+  const confirmMs = linearizable ? router.nodes.confirmMs : undefined;
+  try {
+    return await pageOf(router, spec, { signal, timeoutMs, confirmMs, iteration, exchange, wait: 'bounded' });
+  } catch (error) {
+    throw explained(error, { ...consistency, isList: true });
+  }
 }
 
 /**

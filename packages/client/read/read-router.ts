@@ -18,7 +18,6 @@ import type { Exchange, Nodes } from '../transport/nodes';
 import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
 import type { Reply } from '../transport/reply';
 import { pause } from '../transport/retries';
-import { readOwnWrites } from './own-writes';
 
 /** The pause between the attempts of a read that waits for an entry while no node follows a master. */
 const OUTAGE_PAUSE_MS = 200;
@@ -49,15 +48,6 @@ export class ReadRouter {
   private reconnectsPausedUntil = 0;
 
   constructor(readonly nodes: Nodes) {}
-
-  /**
-   * Routes the first request of a finite read. Beyond what `route` does, it looks for a node that shows the
-   * client's own appends (own-writes.ts).
-   */
-  routeRead(send: Exchange, timeoutMs: number = Number.POSITIVE_INFINITY): Exchange {
-    const ways = { routed: this.route(send, timeoutMs), direct: send, timeoutMs };
-    return (spec, attempt) => readOwnWrites(this.nodes, spec, attempt, ways);
-  }
 
   /**
    * Wraps `send`, so that an attempt which meets a stale node is repeated at a better node, if there is one.

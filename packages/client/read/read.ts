@@ -10,10 +10,11 @@ import { cutOffError, SilenceError, TimeoutError, UnreachableError } from '../er
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
 import type { Attempt } from '../transport/attempt';
-import type { CallOptions } from '../transport/call';
+import type { CallOptions, OwnCallOptions } from '../transport/call';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
+import { CONSISTENCY, type Consistency, type ConsistencyOptions } from './consistency';
 import { FILTER, type Filter, filterQuery, ignoredError, isFiltering } from './filter';
 import { FilteredRead, type PageSource } from './filtered-read';
 import type { GatheredReads } from './gathered-reads';
@@ -23,7 +24,7 @@ import type { ReadRouter } from './read-router';
 import { checkStart } from './start';
 
 /** The options of `read()`. */
-export interface ReadOptions extends CallOptions, Filter {
+export interface ReadOptions extends CallOptions, ConsistencyOptions, Filter {
   /**
    * Selects the entries of this stream. If the range includes a trimmed entry of the stream, the read fails
    * with `trimmed`. Pass `fromVersion: 'oldest'` to read only the retained entries.
@@ -49,23 +50,13 @@ export interface ReadOptions extends CallOptions, Filter {
   /** The maximum number of entries. By default there is no limit. */
   readonly limit?: number | undefined;
   /**
-   * If true, only committed entries are read, which no failover can discard. The default is true with
-   * `stream` or `prefix` and in `streamInfo()`, and otherwise false.
-   */
-  readonly committed?: boolean | undefined;
-  /**
-   * If true, the result includes everything that was committed before the call, and nothing uncommitted. This
-   * needs the master and a majority of the nodes. The default is false.
-   */
-  readonly linearizable?: boolean | undefined;
-  /**
    * Waits until the node shows this entry, given as a receipt, a position or a seq. Prefer a receipt: if a
-   * failover has discarded its entry, the call then fails with `other-history`.
+   * failover has discarded its entry, the call then fails with `other-history`. Such a read needs no master.
    */
   readonly minSeq?: EntryRef | undefined;
   /**
    * The time limit for the first result, in milliseconds. After that, an iteration may take as long as you
-   * like. By default the client sets no limit, except in a session, where it is 10,000.
+   * like. By default, a linearizable read waits for `retryMs`, and a session's read for 10,000.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -77,15 +68,17 @@ export const READ: Names<ReadOptions> = {
   fromVersion: true,
   fromTime: true,
   limit: true,
-  committed: true,
-  linearizable: true,
+  ...CONSISTENCY,
   minSeq: true,
   stream: true,
   order: true,
   ...FILTER,
 };
 
-export type RangeOptions = Resolved<ReadOptions>;
+/** The options of a `RangeRead`, which applies no defaults. `linearizable` implies `committed`. */
+export type RangeOptions = Resolved<ReadOptions> &
+  Pick<OwnCallOptions, 'confirmMs'> &
+  (Consistency | { readonly linearizable: true });
 
 const HEADERS = { Accept: 'application/x-ndjson' };
 /** How long a node may wait for the entries that a resumed read needs. After that, the next node is tried. */
@@ -134,6 +127,8 @@ export class RangeRead {
   private isAnswered = false;
   /** The time limit for the first entry, less the time that `gather` has spent. */
   private timeoutMs: number | undefined;
+  /** The option `confirmMs`, less the time that `gather` has spent. */
+  private confirmMs: number | undefined;
 
   constructor(
     private readonly router: ReadRouter,
@@ -147,6 +142,7 @@ export class RangeRead {
     filterQuery(options);
     checkStart(options);
     this.timeoutMs = options.timeoutMs;
+    this.confirmMs = options.confirmMs;
   }
 
   /**
@@ -154,14 +150,10 @@ export class RangeRead {
    * without a filter, and requires no position of the node.
    */
   get canGather(): boolean {
-    const { stream, order = 'asc', from, fromTime, limit, linearizable = false } = this.options;
+    const { stream, order = 'asc', from, fromTime, limit } = this.options;
     const isToEnd = stream !== undefined && order === 'asc' && (from ?? fromTime ?? limit) === undefined;
-    // A JavaScript caller may pass another type. A shared request would silently treat that value as false.
-    const isLinearizableValid = typeof linearizable === 'boolean';
     const requiresNoPosition = this.required.length + this.holds.length === 0;
-    return (
-      isToEnd && isLinearizableValid && requiresNoPosition && this.committed === true && !isFiltering(this.options)
-    );
+    return isToEnd && requiresNoPosition && this.committed && !isFiltering(this.options);
   }
 
   /**
@@ -172,20 +164,25 @@ export class RangeRead {
     reads: GatheredReads,
     iteration: Iteration,
   ): Promise<Iterable<readonly Entry[]> | AsyncIterable<readonly Entry[]>> {
-    const { stream = '', fromVersion = 1, linearizable, timeoutMs } = this.options;
-    const source = linearizable === true ? 'linearizable' : 'any';
+    const { stream = '', fromVersion = 1, linearizable, timeoutMs, confirmMs } = this.options;
+    const { clock } = this.router.nodes;
+    const params = { source: linearizable ? 'linearizable' : 'any', timeoutMs: timeoutMs ?? confirmMs } as const;
     const since = performance.now();
-    const answer = await reads.readStream({ stream, fromVersion }, { source, timeoutMs }, this.options, iteration);
+    const sinceByClock = clock.now();
+    const answer = await reads.readStream({ stream, fromVersion }, params, this.options, iteration);
     if (answer instanceof SilenceError) this.silence = answer;
     const page = answer instanceof SilenceError ? null : answer?.pages[0];
     const reachesStreamEnd = page && fromVersion + page.entries.length > page.version;
     if (reachesStreamEnd) return [page.entries];
     this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
+    this.confirmMs = confirmMs && Math.max(0, confirmMs - (clock.now() - sinceByClock));
     // Without a token, the rest could not be tied to the page's history. So the read starts afresh, as it
     // does without a page.
     if (!page?.token || page.entries.length === 0) return this.batches(iteration);
     const { version, token, entries } = page;
     const range = { count: version - fromVersion + 1, from: null, highest: Number.parseInt(token, 10), token };
+    // The master has confirmed this read, however long the page has taken to arrive.
+    this.confirmMs = confirmMs;
     return this.pageAndRest(this.takeNext(entries, range), iteration);
   }
 
@@ -205,13 +202,14 @@ export class RangeRead {
   batches(iteration?: Iteration): AsyncGenerator<readonly Entry[], void> {
     if (isFiltering(this.options)) return new FilteredRead(this.pageSource(), this.options).batches(iteration);
     const { signal } = this.options;
-    const { timeoutMs, silence } = this;
+    const { timeoutMs, confirmMs, silence } = this;
     return this.router.nodes.stream(
       () => this.nextSpec(),
       (reply) => this.batchesOf(reply),
       {
         signal,
         timeoutMs,
+        confirmMs,
         silence,
         iteration,
         wait: 'bounded',
@@ -233,13 +231,8 @@ export class RangeRead {
     };
   }
 
-  /**
-   * Streams are read as committed by default, because a failover can give a truncated version to another
-   * entry.
-   */
-  private get committed(): boolean | undefined {
-    const { committed, stream, prefix } = this.options;
-    return stream === undefined && prefix === undefined ? committed : (committed ?? true);
+  private get committed(): boolean {
+    return this.options.linearizable || this.options.committed === true;
   }
 
   private get step(): 1 | -1 {
@@ -253,7 +246,7 @@ export class RangeRead {
       const rest = this.specFrom(last.seq + this.step, range.highest, range.count - count);
       // If a linearizable read began with a shared page, its rest comes from the master too, so that the read
       // does not depend on a secondary.
-      if (linearizable !== true || this.isAnswered) return rest;
+      if (!linearizable || this.isAnswered) return rest;
       return { ...rest, query: { ...rest.query, linearizable }, isForMaster: true };
     }
     const minSeq = this.required.length === 0 ? undefined : furthest(this.required).seq;
@@ -263,13 +256,13 @@ export class RangeRead {
       fromVersion,
       fromTime,
       limit,
-      committed: this.committed,
-      linearizable,
+      committed: this.committed || undefined,
+      linearizable: linearizable || undefined,
       minSeq,
       stream,
       order,
     };
-    return { path: '/messages', query, headers: HEADERS, isForMaster: linearizable === true };
+    return { path: '/messages', query, headers: HEADERS, isForMaster: linearizable };
   }
 
   /**
@@ -277,8 +270,8 @@ export class RangeRead {
    * entry `highest`, so that it can deliver the whole rest.
    */
   private specFrom(from: number, highest: number, limit?: number): RequestSpec {
-    const { linearizable, stream, order } = this.options;
-    const committed = this.committed || linearizable;
+    const { stream, order } = this.options;
+    const committed = this.committed || undefined;
     const query = { from, limit, committed, minSeq: highest, timeoutMs: RESUME_WAIT_MS, stream, order };
     return { path: '/messages', query, headers: HEADERS };
   }
@@ -298,7 +291,7 @@ export class RangeRead {
       const positions = this.required.filter(
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
-      return router.routeRead(holding(nodes, positions, ...this.holds), this.timeoutMs)(spec, attempt);
+      return router.route(holding(nodes, positions, ...this.holds), this.timeoutMs)(spec, attempt);
     }
     try {
       return await router.route(holding(nodes, [progress.last], progress.range.token))(spec, attempt);
@@ -359,14 +352,14 @@ export class RangeRead {
 
   /** Records the headers of the first response, and returns `end`. */
   private begin(reply: Reply): number {
-    const { fromVersion, fromTime, linearizable } = this.options;
+    const { fromVersion, fromTime } = this.options;
     const version = reply.headers.get('Rlog-Version');
     if (version === null && fromVersion !== undefined) throw ignoredError(reply.baseUrl, ['fromVersion']);
     if (fromTime !== undefined && !reply.headers.has('Rlog-First')) throw ignoredError(reply.baseUrl, ['fromTime']);
     this.version = version === null ? null : Number(version);
     this.token = reply.headers.get('Rlog-Position');
     this.first = Number(reply.headers.get('Rlog-First') ?? 1);
-    this.end = numberIn(reply, this.committed || linearizable ? 'Rlog-Commit' : 'Rlog-Head');
+    this.end = numberIn(reply, this.committed ? 'Rlog-Commit' : 'Rlog-Head');
     return this.end;
   }
 

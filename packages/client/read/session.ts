@@ -6,8 +6,8 @@ import type { Entry, Receipt } from '../answers';
 import type { AppendOptions } from '../append/pending-append';
 import { isRefusal } from '../errors';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
-import type { CallOptions } from '../transport/call';
 import { onAbandon } from './abandon';
+import type { GetOptions } from './get';
 import type { ReadOptions } from './read';
 
 /**
@@ -80,7 +80,7 @@ export class Session {
 
   /**
    * Reads as the client's `read()` does, once a node shows everything that the session has seen, and `minSeq`
-   * if it is given. `timeoutMs` defaults to 10,000.
+   * if it is given. The read needs no master, and shows committed entries. `timeoutMs` defaults to 10,000.
    * @throws TimeoutError if no node shows those entries in time
    * @throws RefusedError `other-history` if a failover has discarded one of them
    */
@@ -122,7 +122,7 @@ export class Session {
    * Returns the entry with this seq or of this receipt, or null if there is none. Like `read()`, it first
    * waits until a node shows everything that the session has seen.
    */
-  async get(entry: EntryRef, options: CallOptions = {}): Promise<Entry | null> {
+  async get(entry: EntryRef, options: GetOptions = {}): Promise<Entry | null> {
     const from = this.client.positionOf(entry).seq;
     // Seq 0 is the receipt of an empty bulk append, which has no entry.
     if (from === 0 && typeof entry === 'object') return null;

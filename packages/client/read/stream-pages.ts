@@ -3,7 +3,7 @@
  * each of several streams, all at one commit. gathered-reads.ts decides which reads share a request.
  */
 import type { Entry } from '../answers';
-import type { RequestSpec } from '../transport/request-spec';
+import { type RequestSpec, withTimeout } from '../transport/request-spec';
 
 /** A node accepts this many streams in a request, and as many resume tokens. */
 const NAMES_MAX = 32;
@@ -31,8 +31,8 @@ export interface PageParams {
    */
   readonly at?: number | undefined;
   /**
-   * The timeout of the reads. It bounds their wait for the client's own write, and their search for a current
-   * node.
+   * The timeout of the reads. It bounds their search for a current node, or the master's wait for the commit
+   * if they are linearizable.
    */
   readonly timeoutMs?: number | undefined;
   /** The bearer token, if the client's `token` option is a function. */
@@ -80,12 +80,13 @@ export class PagesRequest {
     // `at`, it must fail at once instead of waiting. The caller then reads linearizably.
     const timeoutMs = source === 'master' ? 0 : undefined;
     const query = { stream: this.starts.map(textOf), committed: true, linearizable, at, holds: this.holds, timeoutMs };
-    return {
+    const spec = {
       path: '/stream-pages',
       query,
       ...(token !== undefined && { headers: { Authorization: `Bearer ${token}` } }),
       isForMaster: source !== 'any',
     };
+    return linearizable ? withTimeout(spec, this.params.timeoutMs ?? Number.POSITIVE_INFINITY) : spec;
   }
 
   /** Returns a page for each start. A page is null if the body lacks it, or its versions have a gap. */

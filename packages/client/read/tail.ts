@@ -90,8 +90,8 @@ export interface TailOptions {
   /** Selects the entries of this stream. `from` then defaults to 1. */
   readonly stream?: string | undefined;
   /**
-   * If true, only committed entries are yielded, which no failover can discard. The default is true with
-   * `stream` or `prefix`, and otherwise false.
+   * If false, the tail also yields uncommitted entries, which a failover can discard with a `reset`. The
+   * default is true.
    */
   readonly committed?: boolean | undefined;
   /** Aborting this signal ends the iteration without an error. */
@@ -162,8 +162,7 @@ async function* follow(
   { anchor, onStart, onResume }: TailStart,
   iteration: Iteration,
 ): AsyncGenerator<TailEvent | TailProgress, void> {
-  const { from, fromVersion, after, stream, prefix, signal } = checked('tail', options, TAIL);
-  const { committed = stream !== undefined || prefix !== undefined } = options;
+  const { from, fromVersion, after, stream, committed = true, signal } = checked('tail', options, TAIL);
   checkStart(options);
   const fromTime = options.fromTime?.toISOString();
   const selection = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };

@@ -47,6 +47,8 @@ export interface Folding<State> {
   readonly keepsStates: boolean;
   readonly initial: (stream: string) => Awaitable<State>;
   readonly evolve: (state: State, entry: Entry) => Awaitable<State>;
+  /** Whether `evolve` gets the entry. */
+  readonly shows: (entry: Entry) => boolean;
   /** Converts an entry of the log into the entry that `evolve` gets. */
   readonly decode: (entry: Entry) => Awaitable<Entry>;
 }
@@ -229,8 +231,8 @@ export class Folds<State> {
    */
   private async readStream(fold: Fold<State>, end: number | null, onEntry?: OnEntry): Promise<number> {
     const { stream, last, version } = fold;
-    const options = { ...this.bounds.request(), stream, fromVersion: version + 1, minSeq: last, linearizable: true };
-    const range = this.log.range(options, holdsOf(fold, this.token));
+    const options = { ...this.bounds.request(), stream, fromVersion: version + 1, minSeq: last };
+    const range = this.log.range({ ...options, linearizable: true }, holdsOf(fold, this.token));
     range.silence = this.silence;
     this.silence = undefined;
     try {
@@ -250,16 +252,17 @@ export class Folds<State> {
 
   private async foldIn(fold: Fold<State>, entries: readonly Entry[], onEntry?: OnEntry): Promise<void> {
     const signal = this.bounds.signal();
-    const { decode, evolve } = this.folding;
+    const { shows, decode, evolve } = this.folding;
     for (const entry of entries) {
       if (signal?.aborted) throw abortedError(signal, false);
       this.hasOwnEntry ||= entry.id === this.id;
-      const decoded = decode(entry);
-      const next = evolve(fold.state, isThenable(decoded) ? await this.bounds.callback(decoded) : decoded);
-      this.isAsync ||= isThenable(next);
-      const state = isThenable(next) ? await this.bounds.callback(next) : next;
+      if (shows(entry)) {
+        const decoded = decode(entry);
+        const next = evolve(fold.state, isThenable(decoded) ? await this.bounds.callback(decoded) : decoded);
+        this.isAsync ||= isThenable(next);
+        advance(fold, isThenable(next) ? await this.bounds.callback(next) : next, fold.version + 1);
+      }
       fold.version += 1;
-      advance(fold, state, fold.version);
       fold.last = entry;
       onEntry?.(entry);
     }

@@ -75,7 +75,7 @@ export interface ViewParts {
 
 /**
  * A view of the log that appends and reads JSON values. Its methods are those of `RlogClient`, with `value`
- * in place of `message`.
+ * in place of `message`. It omits the positions and fences of consumers, unless a call has `positions: true`.
  *
  * Appending a value that JSON cannot represent, or that the schema refuses, fails with a `TypeError`. An
  * invalid value in the log throws only when you access the entry's `value`.
@@ -124,10 +124,13 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     options?: ReadOptions & OfTypes<Read, Type>,
   ): AsyncGenerator<Selected<Read, Type>, void>;
   read(options?: ReadOptions): AsyncGenerator<Read, void> {
-    const entries = this.client.read(options);
+    // A node's filter would keep a read from sharing a request, and would divide a long read into pages. So
+    // the view itself drops the positions, unless they would count against a limit.
+    const needsFilter = options?.limit !== undefined && options.positions === undefined;
+    const entries = this.client.read(needsFilter ? { ...options, positions: false } : options);
     // A generator queues `return()` behind a pending `next()`. So `onAbandon` ends the inner read directly,
     // which interrupts its request.
-    return onAbandon(this.valuesOf(entries), () => entries.return());
+    return onAbandon(this.valuesOf(entries, options?.positions === true), () => entries.return());
   }
 
   /** Follows the log, and gives each entry its parsed `value`. See `RlogClient.tail`. */
@@ -137,7 +140,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   ): AsyncGenerator<TailEvent<Selected<Read, Type>> | TailProgress, void>;
   tail(options?: FilteredTailOptions): AsyncGenerator<TailEvent<Read> | TailProgress, void> {
     const events = this.client.tail(options);
-    return onAbandon(this.eventsOf(events), () => events.return());
+    return onAbandon(this.eventsOf(events, options?.positions === true), () => events.return());
   }
 
   /** Runs a command against streams of JSON values. See `RlogClient.update`. */
@@ -199,7 +202,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
    * callback returns may have a `message` instead of a `value`.
    * @param name the callback's name in error messages
    * @param takesUnknown whether the callback also gets entries of a type that the view does not know.
-   * Otherwise a view with the option `strict` throws at such an entry.
+   * Otherwise a strict view throws at such an entry.
    */
   private onValues<Context>(
     callback: (entries: readonly never[], context: Context) => HandlerOutput<Line | NewEntry>,
@@ -213,18 +216,18 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     };
   }
 
-  private async *valuesOf(entries: AsyncIterable<Entry>): AsyncGenerator<Read, void> {
-    // `shows` is false only in a view with the option `strict`, for the position and fence entries of
-    // consumers.
-    for await (const entry of entries) if (this.codec.shows(entry)) yield this.codec.decode(entry) as unknown as Read;
+  private async *valuesOf(entries: AsyncIterable<Entry>, showsPositions: boolean): AsyncGenerator<Read, void> {
+    for await (const entry of entries)
+      if (showsPositions || this.codec.shows(entry)) yield this.codec.decode(entry) as unknown as Read;
   }
 
   private async *eventsOf(
     events: AsyncIterable<TailEvent | TailProgress>,
+    showsPositions: boolean,
   ): AsyncGenerator<TailEvent<Read> | TailProgress, void> {
     for await (const event of events) {
       if (event.type !== 'entry') yield event;
-      else if (this.codec.shows(event.entry)) {
+      else if (showsPositions || this.codec.shows(event.entry)) {
         const entry = this.codec.decode(event.entry);
         yield { ...event, entry: (isThenable(entry) ? await entry : entry) as unknown as Read };
       }

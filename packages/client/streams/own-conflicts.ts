@@ -35,6 +35,7 @@ export class OwnConflicts {
     try {
       await this.log.streamInfo(stream, {
         minSeq,
+        linearizable: false,
         signal,
         timeoutMs: Math.min(timeoutMs ?? CONFLICT_WAIT_MS_MAX, CONFLICT_WAIT_MS_MAX),
       });

@@ -8,7 +8,7 @@ import type { BulkOptions } from '../append/pending-append';
 import type { FoundId } from '../read/find-id';
 import type { GatheredReads } from '../read/gathered-reads';
 import type { RangeOptions, RangeRead } from '../read/read';
-import type { StreamInfoOptions } from '../read/stream-info';
+import type { StreamInfoOptions, StreamInfoRequest } from '../read/stream-info';
 import type { FilteredTailOptions, TailEvent, TailProgress, TailStart } from '../read/tail';
 import type { CallOptions, OwnCallOptions } from '../transport/call';
 import { pause } from '../transport/retries';
@@ -16,7 +16,7 @@ import { pause } from '../transport/retries';
 export interface StreamLog {
   /** Appends the lines. If the resume token `holds` is given, only a log that holds it accepts them. */
   appendMany(lines: readonly BulkLine[], options: BulkOptions & OwnCallOptions, holds?: string): Promise<BulkReceipt>;
-  streamInfo(name: string, options: StreamInfoOptions): Promise<StreamInfo>;
+  streamInfo(name: string, options: StreamInfoRequest & Pick<StreamInfoOptions, 'minSeq'>): Promise<StreamInfo>;
   /**
    * Resolves when `event` does. Rejects with an `RlogError` if the deadline passes or the signal aborts
    * first.

@@ -78,11 +78,13 @@ export interface UpdateOptions<State, Streams extends readonly string[], Read = 
 
 /** Converts between the log's entries and those of the callbacks. */
 export interface Codec {
+  /** Whether `evolve` gets the entry. An omitted entry still counts for the stream's version. */
+  shows(entry: Entry): boolean;
   decode(entry: Entry): Awaitable<Entry>;
   encode(lines: readonly object[]): Awaitable<readonly BulkLine[]>;
 }
 
-const TEXT: Codec = { decode: (entry) => entry, encode: (lines) => lines as readonly BulkLine[] };
+const TEXT: Codec = { shows: () => true, decode: (entry) => entry, encode: (lines) => lines as readonly BulkLine[] };
 
 type Options<State> = UpdateOptions<State, readonly string[]>;
 
@@ -166,6 +168,7 @@ export class Update<State> {
       keepsStates: 'start' in options,
       initial,
       evolve,
+      shows: (entry) => codec.shows(entry),
       decode: (entry) => codec.decode(entry),
     };
     this.folds = new Folds(log, this.folding, this.id, this.bounds);

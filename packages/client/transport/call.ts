@@ -44,6 +44,12 @@ export interface OwnCallOptions extends CallOptions {
    * sets this where `timeoutMs` stands in for `retryMs` and is not a deadline of the user.
    */
   readonly skipsPauses?: boolean;
+  /**
+   * The deadline of a linearizable read that has no `timeoutMs`. A master can hold such a read for long
+   * without any failure, so the retry budget alone would not end it. This deadline skips pauses too, and
+   * holds only until the response begins, because a large entry may take longer on a slow link.
+   */
+  readonly confirmMs?: number | undefined;
 }
 
 export interface CallKind {
@@ -85,6 +91,8 @@ export class Call {
    */
   private refusal: { readonly error: RefusedError; failuresSince: number } | null = null;
   private deadline: number;
+  /** The deadline is the option `confirmMs`. */
+  private readonly isConfirming: boolean;
   /** Measures the deadline. Without a clock, the deadline is in real time. */
   private readonly deadlineClock: Clock | undefined;
   private cancelTimer: (() => void) | undefined;
@@ -95,8 +103,10 @@ export class Call {
     private readonly options: OwnCallOptions,
     readonly retries: Retries,
   ) {
-    this.deadlineClock = options.skipsPauses ? retries.clock : undefined;
-    this.deadline = (this.deadlineClock ?? performance).now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const { timeoutMs, confirmMs, skipsPauses } = options;
+    this.isConfirming = timeoutMs === undefined && confirmMs !== undefined;
+    this.deadlineClock = skipsPauses || this.isConfirming ? retries.clock : undefined;
+    this.deadline = (this.deadlineClock ?? performance).now() + (timeoutMs ?? confirmMs ?? Number.POSITIVE_INFINITY);
     this.contact = contactOf(options.signal, retries.clock, () => this.attempt?.current?.route.at(-1));
   }
 
@@ -110,11 +120,17 @@ export class Call {
 
   /** Calls `interrupt` when the deadline passes or the signal aborts, unless `end` came first. */
   watch(interrupt: (error: RlogError) => void): void {
-    const { signal, timeoutMs } = this.options;
+    const { signal, confirmMs, timeoutMs = confirmMs } = this.options;
     const storedSoFar = (): Stored => (this.isInFlight ? 'unknown' : false);
     const end = (error: RlogError): void =>
       interrupt(error instanceof TimeoutError ? this.withWaitDetails(error) : error);
-    const expire = (): void => end(new TimeoutError('no answer came in time', storedSoFar(), null));
+    // A master without a quorum holds each attempt before it refuses, so its last refusal names the cause.
+    const expire = (): void =>
+      end(
+        this.isConfirming && this.refusal !== null && this.refusal.failuresSince < this.retries.nodes
+          ? this.refusal.error
+          : new TimeoutError('no answer came in time', storedSoFar(), null),
+      );
     const onDeadline = (): void => {
       if (this.isInFlight && this.kind.isTimedByNode)
         this.cancelTimer = startTimer(expire, NODE_TIMEOUT_GRACE_MS, this.deadlineClock);
@@ -178,6 +194,11 @@ export class Call {
 
   hasTimeAfter(pauseMs: number): boolean {
     return pauseMs + ATTEMPT_MS_MIN < this.leftMs;
+  }
+
+  /** Records that a 2xx response has begun, which ends the deadline `confirmMs`. */
+  responded(): void {
+    if (this.isConfirming) this.liftDeadline();
   }
 
   /**

@@ -69,9 +69,8 @@ export interface Sender<Result> {
  * - `retries` is the call's retry budget. The request stays open until the silence has spent that budget.
  *   With null, it fails after `UNRESPONSIVE_AFTER_MS` (waiting.ts).
  *
- * A request that `baseUrl` pins to one address cannot move, so it gets null. The pin may hold for this
- * attempt only, as when read/own-writes.ts has chosen the node. The call then has budget left to try another
- * node.
+ * A request that `baseUrl` pins to one address cannot move, so it gets null. The pin holds for this attempt
+ * only, so the call then has budget left to try another node.
  */
 export function waitLimitsOf({ baseUrl }: RequestSpec, attempt: Attempt): Waiting['attempt'] {
   return baseUrl === undefined ? attempt : { moves: attempt.moves, retries: null };

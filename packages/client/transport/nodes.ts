@@ -54,12 +54,11 @@ import {
 } from '../errors';
 import { redirectTargetOf, urlOf } from './address';
 import { Attempt } from './attempt';
-import { Call, type CallKind, type CallOptions } from './call';
+import { Call, type CallKind, type CallOptions, type OwnCallOptions } from './call';
 import { Clock } from './clock';
 import { Cluster, type NodeState, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN, type Subject, stateIn } from './cluster';
 import { checkFilters } from './filter-count';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, waitLimitsOf } from './hedge';
-import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import type { Contact } from './outages';
 import { type Connection, PROMPT_RESPONSE_MS_MAX, Prober } from './prober';
@@ -97,7 +96,7 @@ interface NodesOptions {
  */
 export type Exchange = (spec: RequestSpec, attempt: Attempt) => Promise<Reply>;
 
-export interface RequestOptions extends CallOptions {
+export interface RequestOptions extends CallOptions, Pick<OwnCallOptions, 'confirmMs'> {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
   readonly exchange?: Exchange;
   /**
@@ -117,7 +116,6 @@ export interface RequestOptions extends CallOptions {
 }
 
 export class Nodes {
-  readonly lastWrite: LastWrite = new LastWrite();
   /** Every time in `cluster` and `liveness` is a reading of this clock. */
   readonly clock: Clock = new Clock();
   readonly cluster: Cluster;
@@ -146,6 +144,14 @@ export class Nodes {
 
   newCall(kind: CallKind, options: CallOptions): Call {
     return new Call(kind, options, this.newRetries());
+  }
+
+  /**
+   * How long a linearizable read of the application waits for its response: the retry budget, but no less
+   * than a healthy node may stay silent.
+   */
+  get confirmMs(): number {
+    return Math.max(this.options.retryMs, UNRESPONSIVE_AFTER_MS);
   }
 
   newRetries(): Retries {
@@ -265,6 +271,7 @@ export class Nodes {
           if (spec.headers?.Accept === 'text/event-stream') tailingSince = this.clock.now();
           // `contact` tells a consumer or a subscription whether its calls reach the log (outages.ts).
           call.contact?.recordAnswer();
+          call.responded();
           for await (const item of read(reply, call.contact)) {
             throwIfInterrupted();
             call.liftDeadline();

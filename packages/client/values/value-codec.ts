@@ -38,18 +38,15 @@ export class ValueCodec {
     private readonly parse: Parse | null,
     private readonly requiresType: boolean = false,
     /**
-     * The event types that the view knows if it has the option `strict`, and otherwise null. A strict view
-     * fails a read at an event of any other type.
+     * The event types that a strict view knows, and otherwise null. A strict view fails a read at an event of
+     * any other type. The positions and fences of consumers are no events.
      */
     private readonly types: readonly string[] | null = null,
   ) {}
 
-  /**
-   * Whether the view yields an entry. A strict view skips the positions and fences of consumers, which are
-   * not events.
-   */
+  /** Whether a view shows an entry by default. It omits the positions and fences of consumers. */
   shows(entry: Entry): boolean {
-    return this.types === null || isInput(entry);
+    return isInput(entry);
   }
 
   /**
@@ -59,9 +56,13 @@ export class ValueCodec {
    */
   decode(entry: Entry, takesUnknown = false): Awaitable<JsonEntry<unknown>> {
     const { seq, type } = entry;
-    if (!takesUnknown && this.types?.includes(type ?? '') === false) {
+    if (!takesUnknown && this.types?.includes(type ?? '') === false && isInput(entry)) {
       const has = type === undefined ? 'no type' : `the type ${JSON.stringify(type)}`;
-      throw new RlogError(`entry ${seq} has ${has}, and this strict view knows only ${this.types.join(', ')}`, false);
+      const remedy = 'add a schema, or pass { strict: false } to events()';
+      throw new RlogError(
+        `entry ${seq} has ${has}, and this strict view knows only ${this.types.join(', ')}; ${remedy}`,
+        false,
+      );
     }
     let isJson = false;
     return settle(

@@ -1,0 +1,97 @@
+/**
+ * Decides what a read of the application must show, and explains the failure of a read that cannot know that.
+ *
+ * Updates and consumers do not use these defaults. Each of their reads names the consistency that it needs.
+ */
+import { copyOf, isRefusal, RefusedError, RlogError, TimeoutError } from '../errors';
+import type { Names } from '../options';
+import type { EntryRef } from '../position';
+import { isRetriable } from '../transport/retries';
+
+/** The options that say which entries a read must show, and which it may show. */
+export interface ConsistencyOptions {
+  /**
+   * If true, the result includes every append that was acknowledged before the call, unless a failover has
+   * discarded it, and only committed entries. This needs the master and a majority of the nodes. If false,
+   * any node answers, and recent appends may be missing.
+   *
+   * The default is true, except with `minSeq`, with `committed: false` and in a session.
+   */
+  readonly linearizable?: boolean | undefined;
+  /**
+   * If false, the result also has the uncommitted entries that the node holds, which a failover can discard.
+   * The default is true, and `linearizable: true` implies it.
+   */
+  readonly committed?: boolean | undefined;
+}
+
+export const CONSISTENCY: Names<ConsistencyOptions> = { committed: true, linearizable: true };
+
+/** The consistency of a read, with the defaults applied. */
+export interface Consistency {
+  readonly linearizable: boolean;
+  readonly committed: boolean;
+}
+
+/**
+ * Applies the defaults.
+ * @param isInSession the read waits for the entries that its session has seen, so it needs no master
+ * @throws TypeError if an option is not a boolean
+ */
+export function consistencyOf(
+  options: ConsistencyOptions & { readonly minSeq?: EntryRef | undefined },
+  isInSession: boolean = false,
+): Consistency {
+  const { committed = true, minSeq } = options;
+  const { linearizable = committed && minSeq === undefined && !isInSession } = options;
+  if (typeof committed !== 'boolean') throw notBoolean('committed', committed);
+  if (typeof linearizable !== 'boolean') throw notBoolean('linearizable', linearizable);
+  return { linearizable, committed: committed || linearizable };
+}
+
+function notBoolean(name: string, value: unknown): TypeError {
+  return new TypeError(`${name} must be true or false, not ${JSON.stringify(value)}`);
+}
+
+/** The sentences that `explained` adds to an error. */
+const ADVICE = {
+  list: '. To read without a master, pass linearizable: false, which may miss recent appends',
+  read:
+    '. To read without a master, pass linearizable: false, which may miss recent appends, or committed: false, ' +
+    'which also shows entries that a failover may discard',
+  position: '. To read an entry that a node holds and does not know to be committed, pass committed: false',
+} as const;
+
+/** What `explained` must know about the read that has failed. */
+interface FailedRead extends Consistency {
+  /** The read waited for an entry, because of `minSeq` or its session. */
+  readonly hasPosition?: boolean;
+  /** The read is a list, which has no option `committed`. */
+  readonly isList?: boolean;
+}
+
+/**
+ * Returns the error for a read that has failed before its first result. If a weaker read could succeed, the
+ * error is marked as `unconfirmed` and names the option for that read. It keeps its class.
+ */
+export function explained(error: unknown, { linearizable, committed, hasPosition, isList }: FailedRead): unknown {
+  if (!(error instanceof RlogError) || !isOutage(error)) return error;
+  const needsCommit = committed && hasPosition === true && !isList;
+  if (!linearizable && !needsCommit) return error;
+  const advice = linearizable ? ADVICE[isList ? 'list' : 'read'] : ADVICE.position;
+  return Object.assign(copyOf(error, error.message + advice), { unconfirmed: true });
+}
+
+/** Returns an error's message without the client's options, for a program whose users cannot pass them. */
+export function withoutAdvice({ message }: Error): string {
+  const advice = Object.values(ADVICE).find((each) => message.endsWith(each));
+  return advice === undefined ? message : message.slice(0, -advice.length);
+}
+
+/** Whether the error may be due to a missing master or majority, as opposed to the request or the load. */
+function isOutage(error: RlogError): boolean {
+  // A node whose head is below `minSeq` lacks the entry, so no option would make it show that entry.
+  if (error instanceof TimeoutError) return !(Number(error.problem?.head) < Number(error.problem?.minSeq));
+  const isLoad = isRefusal(error, 'overloaded') || (error instanceof RefusedError && error.status === 429);
+  return isRetriable(error) && !isLoad;
+}
