@@ -198,7 +198,7 @@ function rlogExamples(token: string | null): Examples {
     `${RLOG} ${words} --url ${url}${token === null ? '' : ' --token TOKEN'}`;
   return {
     append: (at) => rlog(at, 'append hello'),
-    list: (at) => rlog(at, 'list'),
+    list: (at) => rlog(at, 'list --uncommitted'),
     delay: (at) => rlog(at, 'faults delayMs=5000'),
     transfer: (at) => rlog(at, 'members transfer'),
     remove: (at, member) => rlog(at, `members remove ${member}`),

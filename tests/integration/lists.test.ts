@@ -43,9 +43,9 @@ it(
       expect((await last.get('/consumers')).json()).toMatchObject([{ lag: 300 }]),
     );
     await cluster.node('secondary-2').kill();
-    expect(await rlog(last, 'consumers')).toMatchObject({
+    expect(await rlog(last, 'consumers', '--allow-stale')).toMatchObject({
       out: expect.stringMatching(/^mailer\t200\t--prefix order-\t300\t/),
-      complaints: expect.stringContaining('may be outdated'),
+      complaints: '',
     });
   }),
 );

@@ -44,11 +44,17 @@ afterAll(async () => {
 const COMMANDS = [
   ['append m --stream shipping.2', 0, /4/],
   ['append m --stream orders.card-1', 1, DENIED],
-  ['list --stream shipping.1', 0, /^2\tshipping\.1/],
+  ['list --stream shipping.1', 0, /^2\tshipping\.1.*the master answered/s],
+  ['list --prefix shipping.1', 0, /^2\tshipping\.1/],
+  ['list --stream shipping.1 --uncommitted', 0, /^2\tshipping\.1[^\n]*\n$/],
+  ['list --allow-stale', 1, DENIED],
   ['list', 1, DENIED],
   ['get 2', 0, /shipping\.1/],
+  ['get 2 --uncommitted', 0, /^shipping\.1\n$/],
   ['get 1', 1, DENIED],
+  ['get 1000', 1, /there is no entry 1000/],
   ['tail --stream shipping.1', 0, /^2\tshipping\.1/],
+  ['tail --prefix shipping.1 -n 0', 0, /^rlog: the master answered/],
   ['tail', 1, DENIED],
   ['streams --prefix shipping.1', 0, /shipping\.1/],
   ['streams', 1, DENIED],
@@ -115,7 +121,9 @@ test('a wait does not blame the master, and a stale export takes the best node o
   const waited = await rlog('append m --stream shipping.1 --w all --timeout 4s');
   expect(waited.said).toMatch(/still waiting: this token may not/);
   const best = new RlogClient({ urls: [cluster.node('secondary-1').url], token: 'api-token' });
-  await eventually('it is committed there', async () => expect((await best.streamInfo('shipping.1')).version).toBe(2));
+  await eventually('it is committed there', async () =>
+    expect((await best.streamInfo('shipping.1', { linearizable: false })).version).toBe(2),
+  );
   await cluster.master.stop();
   await cluster.node('secondary-1').stop();
   for (const id of cluster.secondaryIds) await cluster.startSecondary(id, { AMQP_URL: 'amqp://127.0.0.1:1' });

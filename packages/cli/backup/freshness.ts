@@ -5,18 +5,19 @@
  * confirms knows what is committed; any other node may lack entries without knowing it. Without such a master
  * the command fails, unless `--allow-stale` permits a *stale* copy from a surviving node.
  */
-import { RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
+import { RefusedError, RlogError, UnreachableError } from '#client/errors';
 import { isRetriable } from '#client/transport/retries';
 import { flag } from '#process/cli/program';
+import { awaitMaster, type Confirm, isTransient } from '../cluster/await-master';
 import { findNodes, requireAccess, type SeenNode } from '../cluster/nodes';
 import type { Context } from '../command-line/command';
 import { EXIT, exitCodeOf, isDenial } from '../io/outcome';
+import { notifyOfWait } from '../io/output';
 import { commitAt } from './remote';
 
 export const ALLOW_STALE = flag('without a quorum, copy from a surviving node; committed entries may be missing');
 
-/** Asks the master what is committed, and retries transient failures for `retryMs`. */
-type Confirm<Result> = (retryMs: number) => Promise<Result>;
+const ADVICE = 'to copy from a surviving node, name it in --url and add --allow-stale';
 
 /**
  * Runs `confirm`, and resolves with its result. If no master with a quorum answers and `allowStale` is set,
@@ -43,8 +44,7 @@ export async function confirmedOrStale<Result>(
       return null;
     }
     const Failure = exitCodeOf(cause) === EXIT.unreachable ? UnreachableError : RlogError;
-    const advice = 'to copy from a surviving node, name it in --url and add --allow-stale';
-    throw new Failure(`${reason}. Nothing was written; ${advice}`, false, { cause });
+    throw new Failure(`${reason}. Nothing was written; ${ADVICE}`, false, { cause });
   }
 }
 
@@ -54,16 +54,15 @@ export async function confirmedOrStale<Result>(
  * answers, so that a wrong address fails quickly.
  */
 async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context): Promise<Result> {
-  const { retryMs, bulkRetryMs, host, output } = context;
+  const { retryMs, bulkRetryMs } = context;
   try {
-    return await confirm(retryMs);
+    return await awaitMaster(confirm, ADVICE, context);
   } catch (error) {
-    const isTransient = error instanceof TimeoutError || (error instanceof RlogError && isRetriable(error));
-    if (!isTransient || bulkRetryMs <= retryMs) throw error;
+    if (!isTransient(error) || bulkRetryMs <= retryMs) throw error;
     const nodes = await findNodes(context);
     if (nodes.every(({ health }) => health === null)) throw error;
-    if (!output.isJson)
-      host.printToStderr(`No master with a quorum yet; retrying for ${bulkRetryMs / 1_000} s${lossesOf(nodes)}.`);
+    const losses = lossesOf(nodes);
+    if (losses !== '') notifyOfWait(context, `the nodes report damage${losses}`);
     return confirm(bulkRetryMs - retryMs);
   }
 }
@@ -108,6 +107,6 @@ export function warnOfUncommitted({ name, health }: SeenNode, lastSeq: number, {
   const held = Number(health?.applied ?? health?.head);
   if (held > lastSeq)
     host.printToStderr(
-      `rlog: warning: the copy leaves out entries ${lastSeq + 1} to ${held}, which ${name} holds but does not know to be committed. rlog list --json prints them, and rlog force recovers them.`,
+      `rlog: warning: the copy leaves out entries ${lastSeq + 1} to ${held}, which ${name} holds but does not know to be committed. rlog list --uncommitted --json prints them, and rlog force recovers them.`,
     );
 }

@@ -17,11 +17,6 @@ import { isDenial } from '../io/outcome';
  * UNHEALTHY_AFTER_MS.
  */
 export const CONFIRM_MS = 15_000;
-/**
- * A read that is answered once a quorum has confirmed the master. It returns no entry, so every grant permits
- * it.
- */
-export const CONFIRMING_READ = `/messages?linearizable=true&from=${Number.MAX_SAFE_INTEGER}`;
 
 /** A read that is sent only for its response headers. It returns no entry, so every grant permits it. */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };

@@ -165,6 +165,13 @@ function listingMasterOf(nodes: readonly SeenNode[]): Health | null {
   return (masterOf(nodes) ?? nodes.find((node) => node.health?.role === 'master'))?.health ?? null;
 }
 
+/** Returns whether the URL leads to one node, and that node does not lead the log. */
+export async function isSecondaryAt(url: string, context: Context): Promise<boolean> {
+  const first = await fetchNodeAt(url, context);
+  if (first.health === null || masterOf([first]) !== null) return false;
+  return (await nodesBehind(url, context)).every(({ name }) => name === first.name);
+}
+
 /** Returns the node at a given URL, or all the nodes that were met there if the URL is a load balancer. */
 async function nodesBehind(url: string, context: Context): Promise<readonly SeenNode[]> {
   const first = await fetchNodeAt(url, context, context.names.get(url));

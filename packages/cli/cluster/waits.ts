@@ -9,6 +9,7 @@ import { urlOf } from '#client/transport/address';
 import type { MasterReport } from '#node/state/report';
 import { nodeLabel } from '#protocol/node-label';
 import type { Context } from '../command-line/command';
+import { notifyOfWait } from '../io/output';
 import { reportOf } from './report';
 
 /**
@@ -85,12 +86,7 @@ export class Waits {
     const master = await masterReport(this.context);
     const reason = master === 'denied' ? DENIED : reasonOf(master);
     if (reason === null || ended.aborted) this.isTold = false;
-    else this.tell(reason);
-  }
-
-  private tell(waiting: string): void {
-    const { host, output } = this.context;
-    host.printToStderr(output.isJson ? JSON.stringify({ waiting }) : `rlog: still waiting: ${waiting}`);
+    else notifyOfWait(this.context, reason);
   }
 }
 

@@ -9,6 +9,7 @@ import { flag, selector } from '#process/cli/program';
 import { WrongUse } from '../io/outcome';
 import { given, numberField } from './command';
 import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn, HEADER_FILTER } from './entry-options';
+import type { ReadMode } from './read-mode';
 import { timeField } from './time-option';
 
 export const SELECTION_OPTIONS = {
@@ -17,8 +18,8 @@ export const SELECTION_OPTIONS = {
   '--from-time': selector('TIME', 'start at this time (ISO 8601 with a zone), or an age such as 2h', timeField),
   ...FILTER_OPTIONS,
   '--header': HEADER_FILTER,
+  '--positions': flag('include the positions and fences of consumers (default, except with --prefix)'),
   '--no-positions': flag('omit the positions and fences of consumers'),
-  '--committed': flag('only committed entries, which survive any failover'),
 };
 
 interface SelectionValues extends FilterValues {
@@ -26,17 +27,16 @@ interface SelectionValues extends FilterValues {
   readonly '--from-version': number | 'oldest' | null;
   readonly '--from-time': Date | null;
   readonly '--header': Record<string, string> | null;
+  readonly '--positions': boolean;
   readonly '--no-positions': boolean;
-  readonly '--committed': boolean;
 }
 
-export interface Selection extends Filter {
+export interface Selection extends Filter, ReadMode {
   readonly headers?: Record<string, string>;
-  readonly from?: number;
+  readonly from?: number | undefined;
   readonly fromVersion?: number | 'oldest';
   readonly fromTime?: Date;
-  readonly positions?: false;
-  readonly committed: boolean;
+  readonly positions?: boolean;
 }
 
 /**
@@ -53,8 +53,7 @@ export function startIn(
 }
 
 /**
- * Returns the read options for the given values. A stream is always read committed, because a failover can
- * give an uncommitted version to another entry.
+ * Returns the read options for the given values, without a mode.
  * @throws WrongUse
  */
 export function selectionIn(values: SelectionValues): Selection {
@@ -62,12 +61,14 @@ export function selectionIn(values: SelectionValues): Selection {
   const otherStart = (['--from', '--from-version'] as const).find((name) => values[name] !== null);
   if (fromTime !== null && otherStart !== undefined)
     throw new WrongUse(`${otherStart} and --from-time are mutually exclusive`);
+  if (values['--positions'] && values['--no-positions'])
+    throw new WrongUse('--positions and --no-positions are mutually exclusive');
   return {
     ...filterIn(values),
     ...given({ headers: values['--header'], fromTime }),
     ...startIn(values),
     ...(values['--no-positions'] && { positions: false }),
-    committed: values['--committed'] || values['--stream'] !== null,
+    ...(values['--positions'] && { positions: true }),
   };
 }
 
@@ -77,17 +78,23 @@ export function selectionIn(values: SelectionValues): Selection {
  */
 export async function startOfLast(count: number, selection: Selection, log: RlogClient): Promise<number | undefined> {
   if (count > 0 && isFiltering(selection)) return startOfLastMatches(count, selection, log);
-  if (selection.stream !== undefined) return startOfLastIn(selection.stream, count, log);
+  const { stream, linearizable, committed } = selection;
+  const mode = { linearizable, committed };
+  if (stream !== undefined) return startOfLastIn(stream, count, mode, log);
   const { first = 1, head } = await log.health();
-  return Math.max(first, head - count + 1);
+  // A grant that permits the filter may not permit a read of the newest entry.
+  if (isFiltering(selection)) return head + 1;
+  // `head` counts uncommitted entries, and may be that of a lagging node.
+  for await (const { seq } of log.read({ ...mode, order: 'desc', limit: 1 })) return Math.max(first, seq - count + 1);
+  return first;
 }
 
-async function startOfLastIn(stream: string, count: number, log: RlogClient): Promise<number> {
-  const { seq, version, firstVersion } = await log.streamInfo(stream, { committed: true });
+async function startOfLastIn(stream: string, count: number, mode: ReadMode, log: RlogClient): Promise<number> {
+  const { seq, version, firstVersion } = await log.streamInfo(stream, mode);
   const limit = Math.min(count, version - firstVersion + 1);
   let start = seq + 1;
   if (limit === 0) return start;
-  for await (const entry of log.read({ stream, from: seq, limit, order: 'desc', committed: true })) start = entry.seq;
+  for await (const entry of log.read({ stream, from: seq, limit, order: 'desc', ...mode })) start = entry.seq;
   return start;
 }
 

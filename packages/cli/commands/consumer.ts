@@ -5,14 +5,15 @@
 import type { ConsumerInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import { inputOfMessage, type StoredInput, storedForm } from '#client/consume/input';
-import { RefusedError, UnreachableError } from '#client/errors';
 import { defineProgram, selector } from '#process/cli/program';
 import { type ConsumerInput, prefixesOf } from '#protocol/consumer-input';
 import { streamNameFault } from '#protocol/stream';
+import { requireMaster } from '../cluster/await-master';
 import { Waits } from '../cluster/waits';
 import { type Context, defineCommand } from '../command-line/command';
 import { confirmChange, YES } from '../command-line/consent';
 import { numberOrOldest } from '../command-line/entry-options';
+import { COMMITTED_READ_OPTIONS, doubtOf, readyMode } from '../command-line/read-mode';
 import { timeField } from '../command-line/time-option';
 import { retire } from '../consumer/retire';
 import { resolveTarget, rewind, rewindable, type Target } from '../consumer/rewind';
@@ -56,9 +57,10 @@ Examples:
   async ({ values: { '--to': to, '--to-time': time, '--yes': isSure }, operands }, context) => {
     const { action, name } = requestIn(operands);
     if (to !== null && time !== null) throw new WrongUse('--to and --to-time are mutually exclusive');
-    if (action === 'rewind') await rewindTo(time ?? to ?? 0, name, isSure, context);
-    else if ((to ?? time) !== null)
+    if (action !== 'rewind' && (to ?? time) !== null)
       throw new WrongUse(`${time === null ? '--to' : '--to-time'} needs the action rewind`);
+    await requireMaster('rlog consumers --allow-stale shows the positions without a master', context);
+    if (action === 'rewind') await rewindTo(time ?? to ?? 0, name, isSure, context);
     else await (action === 'retire' ? retireNow : show)(name, context);
     return EXIT.done;
   },
@@ -69,44 +71,29 @@ export const CONSUMERS = defineCommand(
   defineProgram({
     does: 'Lists the consumers, with their position and lag.',
     synopsis: ['rlog consumers [options]'],
-    options: {},
+    options: COMMITTED_READ_OPTIONS,
     notes: `Prints the name, position, input and lag, whether an instance is active, and how long the oldest
 unhandled entry has waited; with --json one line for each consumer.
 A lag such as <=500 is an upper bound, which rlog consumer NAME counts further.
-"trimmed": unprocessed input may be gone. "?": unknown.
+"trimmed": unprocessed input may be gone. "?": unknown. Only the master knows who is active.
 Retired and purged consumers are not listed.
 
 Example:
   rlog consumers --json`,
   }),
-  async (_, context) => {
-    const { host, output } = context;
-    const consumers = await consumersAtBestNode(context);
+  async ({ values }, context) => {
+    const { host, log, output } = context;
+    const mode = await readyMode(values, context);
+    const onProgress = (left: number): void => host.progress(`rlog: searching ${entryCount(left)} for consumers`);
+    const consumers = await log.consumers({ ...mode, onProgress });
     const rows = consumers.map(cellsOf);
     if (output.isJson) await host.write(consumers.map((each) => output.rowText(each, [])).join(''));
     else if (rows.length > 0)
       await output.table(null, ['consumer', 'position', 'input', 'lag', 'active', 'waiting'], rows);
-    if (rows.length === 0) notify(context, 'no consumer is listed');
+    if (rows.length === 0) notify(context, `no consumer is listed${doubtOf(mode)}`);
     return EXIT.done;
   },
 );
-
-/**
- * Lists the consumers from the master, or from any node if no master with a quorum answers. Only the master
- * knows which consumers are active, but any node knows the other fields.
- */
-async function consumersAtBestNode(context: Context): Promise<ConsumerInfo[]> {
-  const { host, log } = context;
-  const onProgress = (left: number): void => host.progress(`rlog: searching ${entryCount(left)} for consumers`);
-  try {
-    return await log.consumers({ linearizable: true, onProgress });
-  } catch (error) {
-    if (!(error instanceof UnreachableError || (error instanceof RefusedError && error.status === 503))) throw error;
-    const consumers = await log.consumers({ onProgress });
-    notify(context, 'no master with a quorum answers, so this list may be outdated');
-    return consumers;
-  }
-}
 
 function cellsOf(consumer: ConsumerInfo): (string | number)[] {
   const { name, position, input, trimmed, active, waitingMs } = consumer;

@@ -8,6 +8,7 @@ import { isErased } from '#protocol/entry';
 import { writerOf } from '#protocol/writer';
 import { type Context, defineCommand, given, type Local, numberField } from '../command-line/command';
 import { entryIn, IDENTITY } from '../command-line/entry-ref';
+import { doubtOf, modeIn, READ_OPTIONS, readyMode, STALE } from '../command-line/read-mode';
 import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../command-line/selection';
 import { EXIT, WrongUse } from '../io/outcome';
 import { inOneLine, notify } from '../io/output';
@@ -25,6 +26,7 @@ export const LIST = defineCommand(
       ...SELECTION_OPTIONS,
       '--limit': option('N', 'maximum number of entries', numberField(1)),
       '--reverse': { ...flag('newest first; --from is then the highest seq'), short: 'r' },
+      ...READ_OPTIONS,
     },
     notes: `A terminal shows seq, [stream#version type by writer] and message. A pipe gets tab-separated seq and
 message, then stream, version, type, "erased" and writer for entries that have any. --json prints
@@ -37,14 +39,16 @@ Examples:
   rlog list --prefix order- --type paid --type refunded
   rlog list --header customer=c-7
   rlog list --header rlog-writer=shipping
+  rlog list --uncommitted --url http://127.0.0.1:8001
   rlog list --json > log.ndjson`,
   }),
   async ({ values }, context) => {
     const { '--limit': limit } = values;
     const order = values['--reverse'] ? ('desc' as const) : null;
-    const selection = selectionIn(values);
-    if (order !== null && selection.fromTime !== undefined)
+    const asked = selectionIn(values);
+    if (order !== null && asked.fromTime !== undefined)
       throw new WrongUse('--reverse and --from-time are mutually exclusive');
+    const selection = { ...asked, ...(await readyMode(values, context)) };
     const count = await print(context.log.read({ ...given({ limit, order }), ...selection }), context);
     // With --reverse, `from` is the upper bound. Such a read has reached the start of the log unless the
     // limit has stopped it.
@@ -59,15 +63,18 @@ export const GET = defineCommand(
   defineProgram({
     does: 'Shows the message of one entry.',
     synopsis: ['rlog get SEQ [options]'],
-    options: IDENTITY,
+    options: { ...IDENTITY, ...READ_OPTIONS },
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
-    notes: 'Exit code 1: the node has no such entry.\n\nExample:\n  rlog get 7 --json',
+    notes: 'Exit code 1: there is no such entry.\n\nExample:\n  rlog get 7 --json',
   }),
-  async ({ values, operands }, { host, log, output }) => {
+  async ({ values, operands }, context) => {
+    const { host, log, output } = context;
     const { seq, entry: wanted } = entryIn(operands[0] ?? '', values);
-    const entry = await log.get(wanted);
+    // An epoch or an id names one entry for good, so any node can show it.
+    const mode = typeof wanted === 'object' ? modeIn(values) : await readyMode(values, context);
+    const entry = await log.get(wanted, mode);
     if (entry === null) {
-      host.printToStderr(`rlog: there is no entry ${seq}`);
+      host.printToStderr(`rlog: there is no entry ${seq}${doubtOf(mode)}`);
       return EXIT.refused;
     }
     if (isErased(entry) && !output.isJson) host.printToStderr(`rlog: entry ${seq} was erased`);
@@ -92,9 +99,11 @@ export const TAIL = defineCommand(
         },
       ),
       ...SELECTION_OPTIONS,
+      ...READ_OPTIONS,
     },
-    notes: `When a failover truncates entries, standard error names the first truncated seq, and the new entries
-follow. With --json, standard output gets a line like {"type":"reset","from":5}.
+    notes: `-f follows any node, and needs no master. With --uncommitted, a failover can truncate entries that
+were shown. Standard error then names the first truncated seq, and the new entries follow. With
+--json, standard output gets a line like {"type":"reset","from":5}.
 
 Examples:
   rlog tail -f
@@ -103,24 +112,31 @@ Examples:
   rlog tail -f --from 1 --json`,
   }),
   async ({ values }, context) => {
-    const { host, log, output, urls, connect } = context;
+    const { '--follow': follows, '--lines': lines } = values;
     const asked = selectionIn(values);
+    if (follows && values['--linearizable']) throw new WrongUse('--follow and --linearizable are mutually exclusive');
+    const selection = { ...asked, ...(follows ? { ...STALE, ...modeIn(values) } : await readyMode(values, context)) };
     const hasStart = (asked.from ?? asked.fromVersion ?? asked.fromTime) !== undefined;
-    const selection = hasStart ? asked : { ...asked, from: await startOfLast(values['--lines'], asked, log) };
-    if (!values['--follow']) {
-      const count = await print(log.read(selection), context);
-      if (count < values['--lines']) await explainGaps(asked, count, context);
-      return EXIT.done;
-    }
-    for await (const event of connect(urls, TAIL_RETRY_MS).tail({ ...selection, signal: host.signal })) {
-      if (event.type === 'entry') await output.row(event.entry, cellsOf(event.entry, host.isTerminal));
-      if (event.type !== 'reset') continue;
-      if (output.isJson) await output.row(event, []);
-      else host.printToStderr(`rlog: the entries from ${event.from} on were truncated (${event.reason})`);
+    const started = hasStart ? selection : { ...selection, from: await startOfLast(lines, selection, context.log) };
+    if (follows) await follow(started, context);
+    else if (hasStart || lines > 0) {
+      const count = await print(context.log.read(started), context);
+      if (count < lines) await explainGaps(selection, count, context);
     }
     return EXIT.done;
   },
 );
+
+/** Prints the selected entries and all later ones, until standard output is closed. */
+async function follow({ linearizable: _, ...selection }: Selection, context: Context): Promise<void> {
+  const { host, output, urls, connect } = context;
+  for await (const event of connect(urls, TAIL_RETRY_MS).tail({ ...selection, signal: host.signal })) {
+    if (event.type === 'entry') await output.row(event.entry, cellsOf(event.entry, host.isTerminal));
+    if (event.type !== 'reset') continue;
+    if (output.isJson) await output.row(event, []);
+    else host.printToStderr(`rlog: the entries from ${event.from} on were truncated (${event.reason})`);
+  }
+}
 
 /**
  * Returns the columns of an entry's row. A terminal gets the labels before the message. In a pipe, the
@@ -153,12 +169,13 @@ function withBackslashesEscaped(message: string): string {
  */
 async function explainGaps(selection: Selection, count: number, context: Context): Promise<void> {
   const { host, log } = context;
-  const { stream, from, fromTime } = selection;
+  const { stream, from, fromTime, linearizable, committed } = selection;
   if (host.signal.aborted) return;
   if (stream !== undefined) {
     if (count > 0) return;
-    const { version, firstVersion } = await log.streamInfo(stream);
-    if (version === 0) notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
+    const { version, firstVersion } = await log.streamInfo(stream, { linearizable, committed });
+    if (version === 0)
+      notify(context, `there is no stream "${stream}"${doubtOf(selection)}; rlog streams lists those that exist`);
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
   } else if ((from ?? fromTime) === undefined && isSearch(selection)) {
     const { first = 1 } = await log.health();

@@ -6,9 +6,11 @@ import type { Entry } from '#client/answers';
 import type { ReadOptions } from '#client/read/read';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { ALLOW_STALE, confirmedOrStale, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
-import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
+import { CONFIRM_MS } from '../backup/remote';
+import { CONFIRMING_READ } from '../cluster/await-master';
 import { type Context, defineCommand, given, numberField } from '../command-line/command';
 import { FROM_VERSION, STREAM_FILTER } from '../command-line/entry-options';
+import { STALE } from '../command-line/read-mode';
 import { startIn } from '../command-line/selection';
 import { explained } from '../io/explained';
 import { writeNewFile } from '../io/new-file';
@@ -70,10 +72,10 @@ async function entriesFrom(
       timeoutMs: retryMs + CONFIRM_MS,
     });
   const isStale = (await confirmedOrStale(probe, allowStale, context)) === null;
-  if (!isStale) return connect(urls, bulkRetryMs).read({ ...selection, linearizable: true });
+  if (!isStale) return connect(urls, bulkRetryMs).read(selection);
   const [survivor] = await holdersOfLog(context, isStale);
   warnOfUncommitted(survivor, survivor.commit, context);
-  return connect([survivor.url], bulkRetryMs).read({ ...selection, committed: true });
+  return connect([survivor.url], bulkRetryMs).read({ ...selection, ...STALE });
 }
 
 /** Serialises the entries as NDJSON, and yields the text in chunks of whole lines. */

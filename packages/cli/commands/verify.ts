@@ -8,6 +8,7 @@ import { verifyBackups } from '../backup/verify';
 import { type Compared, compareLogs } from '../cluster/compare';
 import { findNodes, masterOf, type SeenNode } from '../cluster/nodes';
 import { type Context, defineCommand } from '../command-line/command';
+import { STALE, UNCOMMITTED } from '../command-line/read-mode';
 import { EXIT } from '../io/outcome';
 
 /** The number of entries between two progress reports. */
@@ -32,13 +33,13 @@ Examples:
   rlog verify rlog-2026-05-01.backup`,
   }),
   async ({ values }, context) => {
-    const committed = values['--committed'];
+    const mode = values['--committed'] ? STALE : UNCOMMITTED;
     const nodes = await findNodes(context);
     const read = await compareLogs(
       nodes.map(({ name, url, health, trouble, isBalanced }) => ({
         name,
         trouble: isBalanced ? `${url} is a load balancer: name each node in --url` : trouble,
-        entries: health === null || isBalanced ? null : context.connect([url], 0).read({ committed }),
+        entries: health === null || isBalanced ? null : context.connect([url], 0).read(mode),
       })),
       progressOf(nodes, context),
     );

@@ -40,7 +40,7 @@ export interface StoredConsumer {
  * @throws RlogError if the name is not a consumer's
  */
 export async function storedConsumer(log: RlogClient, name: string): Promise<StoredConsumer> {
-  const info = await log.streamInfo(name, { linearizable: true });
+  const info = await log.streamInfo(name);
   const { version, position } = info;
   if (version === 0) throw new RlogError(`there is no consumer "${name}"`, false);
   if (position === null) throw new RlogError(`"${name}" is an ordinary stream, not a consumer`, false);
@@ -50,7 +50,7 @@ export async function storedConsumer(log: RlogClient, name: string): Promise<Sto
 async function lastPositionMessage(log: RlogClient, stream: string, info: StreamInfo): Promise<string | null> {
   const limit = Math.min(SEARCHED_MAX, info.version - info.firstVersion + 1);
   if (limit === 0) return null;
-  for await (const entry of log.read({ stream, from: info.seq, limit, order: 'desc', linearizable: true }))
+  for await (const entry of log.read({ stream, from: info.seq, limit, order: 'desc' }))
     if (entry.position !== undefined) return entry.message;
   return null;
 }
@@ -84,8 +84,7 @@ export async function nextInput(log: RlogClient, input: Input, position: number)
   try {
     const { from, isLost } = await inputStart(log, input, position);
     if (isLost) return position + 1;
-    for await (const entry of log.read({ ...input, from, linearizable: true }))
-      if (!isBookkeeping(entry)) return entry.seq;
+    for await (const entry of log.read({ ...input, from })) if (!isBookkeeping(entry)) return entry.seq;
     return null;
   } catch (error) {
     if (isRefusal(error, 'not-permitted')) return position + 1;
@@ -144,6 +143,6 @@ async function listedConsumer(log: RlogClient, name: string): Promise<ConsumerIn
 }
 
 async function firstEntry(log: RlogClient, stream: string | undefined, from: number): Promise<Entry | null> {
-  for await (const entry of log.read({ stream, from, limit: 1, linearizable: true })) return entry;
+  for await (const entry of log.read({ stream, from, limit: 1 })) return entry;
   return null;
 }

@@ -3,6 +3,7 @@
  * lists the exit codes.
  */
 import { RefusedError, type RlogError, TimeoutError, UnreachableError } from '#client/errors';
+import { withoutAdvice } from '#client/read/consistency';
 import { inOneLine } from './output';
 
 export const EXIT = {
@@ -20,6 +21,7 @@ export const EXIT = {
 } as const;
 
 const READ_THE_REST = 'To read the rest, use --from-version oldest as the only start, without --reverse.';
+const READ_A_NODE = 'rlog list --help explains --allow-stale and --uncommitted, which need no master';
 const GIVE_A_TOKEN = 'add --token or --token-file, or set RLOG_TOKEN unless you use --context';
 
 /**
@@ -50,6 +52,7 @@ export function exitCodeOf(error: RlogError): number {
  * callers, it is replaced by a text that names the options of `rlog`.
  */
 export function messageOf(error: RlogError): string {
+  if (error.unconfirmed) return `${withoutAdvice(error)}; ${READ_A_NODE}`;
   if (!(error instanceof RefusedError)) return error.message;
   const { firstVersion } = error.problem;
   if (error.kind === 'trimmed' && typeof firstVersion === 'number')

@@ -75,6 +75,14 @@ export function notify({ host, output }: { readonly host: Host; readonly output:
   host.printToStderr(output.isJson ? JSON.stringify({ notice }) : `rlog: ${notice}`);
 }
 
+/** Writes to standard error what the command is waiting for. */
+export function notifyOfWait(
+  { host, output }: { readonly host: Host; readonly output: Output },
+  waiting: string,
+): void {
+  host.printToStderr(output.isJson ? JSON.stringify({ waiting }) : `rlog: still waiting: ${waiting}`);
+}
+
 /** Escapes control characters, so that a message cannot break the line or send commands to the terminal. */
 export function inOneLine(text: string): string {
   return text.replace(/\p{Cc}/gu, escapeControl);

@@ -17,6 +17,7 @@ import { INSTANCE_ID_PREFIX } from '#client/consume/checkpoint';
 import type { ConsumeOptions } from '#client/consume/consumer';
 import { otherHistory } from '#client/consume/steps';
 import { isRefusal } from '#client/errors';
+import { withoutAdvice } from '#client/read/consistency';
 import { whenAborted } from '#client/transport/shared-aborts';
 import { ExchangeLink } from './exchange-link';
 import { fatalError, isOutage } from './faults';
@@ -74,7 +75,8 @@ export class Relay {
         if (signal.aborted) return;
         if (!isOutage(error)) throw fatalError(error, name);
         const { unconfirmed } = publisher;
-        report.outage(unconfirmed === null ? error.message : `entry ${unconfirmed} is not confirmed: ${error.message}`);
+        const cause = withoutAdvice(error);
+        report.outage(unconfirmed === null ? cause : `entry ${unconfirmed} is not confirmed: ${cause}`);
         if (error instanceof AmqpError) brokers.turn();
       } finally {
         publisher.unconfirmed = null;
@@ -136,10 +138,9 @@ export class Relay {
   private async isRewound(signal: AbortSignal): Promise<boolean> {
     const { log } = this.context;
     const stream = this.settings.name;
-    const params = { linearizable: true, signal };
-    const { version, firstVersion, seq: from, position: current } = await log.streamInfo(stream, params);
+    const { version, firstVersion, seq: from, position: current } = await log.streamInfo(stream, { signal });
     const limit = version - Math.max(firstVersion - 1, this.checkedVersion);
-    const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', ...params }) : [];
+    const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', signal }) : [];
     let isRewound = false;
     for await (const { id, position } of newestFirst) {
       if (position === undefined) continue;
@@ -161,7 +162,7 @@ export class Relay {
     // If nothing was published yet, the read returns no entry and only waits for a master.
     const from = last?.seq ?? Number.MAX_SAFE_INTEGER;
     try {
-      for await (const { epoch, id } of this.context.log.read({ from, limit: 1, linearizable: true, signal }))
+      for await (const { epoch, id } of this.context.log.read({ from, limit: 1, signal }))
         if (epoch === last?.epoch && id === last.id) return;
     } catch (error) {
       if (isRefusal(error, 'trimmed')) return;

@@ -4,6 +4,7 @@
 import { once } from 'node:events';
 import { LauncherClient } from '#cli/cluster/launcher';
 import { PROGRAMS } from '#cli/programs';
+import { refused } from '#master/core/refusals';
 import { createSecondaryApp } from '#secondary/http/app';
 import { eventually } from '#tests/support/eventually';
 import { FakeMaster } from '#tests/support/fakes/master';
@@ -46,6 +47,18 @@ it('rlog list tells a line feed from a backslash and an n', async () => {
   for (const message of ['a\nb', 'a\\nb']) await run(['append', message]);
   master.reader.moveHead(2);
   expect((await run(['list'])).out).toBe('1\ta\\nb\n2\ta\\\\nb\n');
+});
+
+it('a read whose master fails right after it has confirmed its quorum names the options of rlog', async () => {
+  const { onRead } = master;
+  master.onRead = () => {
+    master.onRead = () =>
+      refused('no-quorum', 'Too few nodes.', { quorum: { required: 2, alive: 1, ok: false }, missing: [] });
+    return onRead();
+  };
+  const { code, out, complaints } = await run(['list', '--retry', '0']);
+  expect([code, out, complaints]).toEqual([1, '', expect.stringMatching(/Too few nodes.*--allow-stale.*\n$/)]);
+  expect(complaints).not.toContain('linearizable');
 });
 
 it('an unexpected error is one line', async () => {

@@ -35,6 +35,15 @@ it.each([
   ['list --prefix order- --type paid --reverse --limit 1', [5]],
   ['list --type a,b --type none', [3], UNSEARCHED],
   ['list --no-positions --from 6', [6]],
+  ['list --from 6', [6, 7]],
+  ['list --stream mailer', [7]],
+  ['list --prefix mail --from 2', []],
+  ['list --prefix mail --from 2 --positions', [7]],
+  ['tail --prefix mail --prefix user- -n 1', [6]],
+  ['tail --prefix mail --prefix user- -n 1 --positions', [7]],
+  ['list --from 6 --committed --linearizable', [6, 7]],
+  ['tail -n 2', [6, 7]],
+  ['tail -n 0', []],
   ['list --stream order-1 --from-version 2', [3]],
   ['tail --prefix order- -n 2', [3, 5]],
   ['tail --prefix order- -n 0', []],
@@ -47,6 +56,10 @@ it.each([
   const { out, code, complaints } = await rlog(command);
   expect([code, complaints.trim()]).toEqual([0, notice]);
   expect((out.match(/^\d+/gm) ?? []).map(Number)).toEqual(seqs);
+});
+
+it('export omits no position', async () => {
+  expect(JSON.parse((await rlog('export --from 7')).out)).toMatchObject({ stream: 'mailer', position: 6 });
 });
 
 it('streams lists those with a retained entry, and says when there is none', async () => {
@@ -64,6 +77,10 @@ it('streams lists those with a retained entry, and says when there is none', asy
 
 it.each([
   ['list --header of', /must be NAME=VALUE/],
+  ['list --positions --no-positions', /mutually exclusive/],
+  ['get 1 --committed --uncommitted', /mutually exclusive/],
+  ['streams --linearizable --allow-stale', /mutually exclusive/],
+  ['tail -f --linearizable', /mutually exclusive/],
   ['list --from-version 2', /needs --stream/],
   ['tail --stream a --from-version 2 --from 1', /mutually exclusive/],
   ['list --prefix order*', /--prefix must have/],

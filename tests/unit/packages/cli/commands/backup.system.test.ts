@@ -110,7 +110,7 @@ describe('rlog backup', () => {
     for (const service of services) await service.stop();
     expect(await run('backup', file)).toMatchObject({
       code: 4,
-      complaints: expect.stringMatching(/^rlog: .*ECONNREFUSED.*\n$/),
+      complaints: expect.stringMatching(/^rlog: still waiting: .*\nrlog: .*ECONNREFUSED.*\n$/),
     });
   });
 
@@ -207,12 +207,15 @@ describe.each(['backup', 'export'])('rlog %s without a quorum', (command) => {
     master.reader.moveHead(ENTRIES);
     await loseQuorum();
     const complaints = [];
-    const printToStderr = (line) => {
-      complaints.push(line);
+    const printToStderr = (line) => complaints.push(line);
+    // The command looks for the nodes once its short budget is spent.
+    const health = master.health.bind(master);
+    master.health = () => {
       master.onRead = onRead;
+      return health();
     };
     const { code } = await runRlog([command, file, '--url', services[0].url], { printToStderr });
-    expect([code, complaints]).toEqual([0, ['No master with a quorum yet; retrying for 30 s.']]);
+    expect([code, complaints]).toEqual([0, [expect.stringMatching(/still waiting: no master.*--allow-stale/)]]);
     expect(await readFile(file, 'utf8')).toContain('"seq":600');
   });
 });
