@@ -11,6 +11,7 @@ import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const LONG = { withinMs: 90_000 };
 const MAJORITY = { w: 'majority' } as const;
+const AT_ANY_NODE = { linearizable: false } as const;
 const WAYS = ['list', 'tcp', 'roundrobin', 'fetch', 'leastconn'] as const;
 
 const missing = missingTools.includes('haproxy') ? 'there is no haproxy' : whyNoSmallDisk();
@@ -39,19 +40,26 @@ const isOutOfTime = (error: unknown) =>
 
 /** Each resolves with the version of the stream that it has seen; one that sees none, with 2. */
 const CALLS: Record<string, (log: RlogClient, terms: Terms) => Promise<number | undefined>> = {
-  read: async (log, { call, stream }) => (await all(log.read({ stream, ...call }))).length,
+  read: async (log, { call, stream }) => (await all(log.read({ stream, ...AT_ANY_NODE, ...call }))).length,
   'read with a signal': async (log, { call, stream }) =>
-    (await all(log.read({ stream, signal: call.timeoutMs ? AbortSignal.timeout(call.timeoutMs) : undefined }))).length,
+    (
+      await all(
+        log.read({ stream, ...AT_ANY_NODE, signal: call.timeoutMs ? AbortSignal.timeout(call.timeoutMs) : undefined }),
+      )
+    ).length,
   'gathered reads': async (log, { call, stream }) =>
-    (await Promise.all([1, 2].map(() => all(log.read({ stream, ...call })))))[1]?.length,
-  'filtered read': async (log, { call, stream }) => (await all(log.read({ prefix: stream, ...call }))).length,
+    (await Promise.all([1, 2].map(() => all(log.read({ stream, ...AT_ANY_NODE, ...call })))))[1]?.length,
+  'filtered read': async (log, { call, stream }) =>
+    (await all(log.read({ prefix: stream, ...AT_ANY_NODE, ...call }))).length,
   'linearizable read': async (log, { call, stream }) =>
     (await all(log.read({ stream, linearizable: true, ...call }))).length,
   'session read': async (log, { call, stream, seq }) =>
     (await all(log.session().read({ stream, minSeq: seq(), timeoutMs: 30_000, ...call }))).length,
-  get: async (log, { call, seq }) => (await log.get(seq(), call))?.version,
-  streamInfo: async (log, { call, stream }) => (await log.streamInfo(stream, call)).version,
-  streams: async (log, { call, stream }) => (await all(log.streams({ prefix: stream, ...call })))[0]?.version,
+  get: async (log, { call, seq }) => (await log.get(seq(), { ...AT_ANY_NODE, ...call }))?.version,
+  'linearizable get': async (log, { call, seq }) => (await log.get(seq(), call))?.version,
+  streamInfo: async (log, { call, stream }) => (await log.streamInfo(stream, { ...AT_ANY_NODE, ...call })).version,
+  streams: async (log, { call, stream }) =>
+    (await all(log.streams({ prefix: stream, ...AT_ANY_NODE, ...call })))[0]?.version,
   consumers: (log, { call, seq }) => log.consumers({ minSeq: seq(), ...call }).then(() => 2),
   health: (log, { call }) => log.health(call).then(() => 2),
   members: (log, { call }) => log.members(call).then(() => 2),
@@ -298,7 +306,7 @@ const FOLLOWERS: Record<
           const spy = jest.fn(fetch);
           return { log: connect(way, { fetch: spy }), posts: () => spy.mock.calls.filter(([, init]) => init?.body) };
         });
-        await Promise.all(clients.map(({ log }) => log.streamInfo('s')));
+        await Promise.all(clients.map(({ log }) => log.streamInfo('s', AT_ANY_NODE)));
         await bad.setFaults({ delayMs: 6_000 });
         const receipts = await Promise.all(clients.map(({ log }) => log.append('m', { w: 'all' }))).finally(() =>
           Promise.all([bad.setFaults({ delayMs: 0 }), stop()]),

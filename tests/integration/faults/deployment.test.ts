@@ -51,7 +51,7 @@ async function stateOf(node) {
  */
 function pod(urls, types, database) {
   const schemas = Object.fromEntries(types.map((type) => [type, Number]));
-  const seats = new RlogClient({ urls }).events(schemas, { strict: true });
+  const seats = new RlogClient({ urls }).events(schemas);
   const input = { prefix: 'seat-', types, allowWiderInput: true, onWarning: () => undefined };
   const save = (entries, { token, previous }) => {
     if (database.token !== previous) throw new Error('outdated');
@@ -114,7 +114,8 @@ onSmallDisk(
     await next[0].notifier.caughtUp();
     expect(messagesOf(await all(log.read({ stream: 'notices', linearizable: true })))).toEqual(ids);
     await expect(old[1].write('Held', 0)).rejects.toThrow('has the type "Sold"');
-    const seen = async (...given) => (await all(new RlogClient({ urls: given }).read({ prefix: 'seat-' }))).length;
+    const seen = async (...given) =>
+      (await all(new RlogClient({ urls: given }).read({ prefix: 'seat-', linearizable: false }))).length;
     expect([await seen(...urls), await seen(full.url)]).toEqual([100, 40]);
   }),
 );

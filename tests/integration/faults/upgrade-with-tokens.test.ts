@@ -81,7 +81,7 @@ it(
       expect((await node.get('/messages')).status).toBe(401);
       for (const { stream, sent } of writers)
         await eventually(`${node.id} has every append once`, async () =>
-          expect(messagesOf(await all(clientOf([node]).read({ stream })))).toEqual(sent),
+          expect(messagesOf(await all(clientOf([node]).read({ stream, linearizable: false })))).toEqual(sent),
         );
     }
   }),
