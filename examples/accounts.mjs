@@ -71,7 +71,7 @@ async function main() {
   await Promise.all([work('ann'), work('bob')]);
   await projection.caughtUp();
   await projection.stop();
-  for await (const { version, value } of log.read({ stream: streamOf('statement'), linearizable: true }))
+  for await (const { version, value } of log.read({ stream: streamOf('statement') }))
     console.log(`statement line ${version}: ${value.amount} from ${value.from} to ${value.to}`);
   await audit();
 }

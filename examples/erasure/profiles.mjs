@@ -50,7 +50,7 @@ async function erase(person) {
 async function rebuild() {
   const [secrets, profiles] = [new Map(), new Map()];
   let skipped = 0;
-  for await (const { stream, message } of log.read({ linearizable: true })) {
+  for await (const { stream, message } of log.read()) {
     if (!stream?.startsWith(PREFIX)) continue;
     if (!secrets.has(stream)) secrets.set(stream, await keys.secretOf(stream.slice(PREFIX.length)));
     if (secrets.get(stream) === null) skipped += 1;
