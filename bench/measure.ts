@@ -25,6 +25,7 @@ import { backup } from './rows/backup';
 import { badNode } from './rows/bad-node';
 import { budget } from './rows/budget';
 import { clientPolicy } from './rows/client-policy';
+import { crowds } from './rows/crowds';
 import { failover } from './rows/failover';
 import { failoverBreak } from './rows/failover-break';
 import { failoverPause } from './rows/failover-pause';
@@ -39,6 +40,7 @@ import { retention } from './rows/retention';
 import { scale } from './rows/scale';
 import { sizing } from './rows/sizing';
 import { slowElections, slowFailover } from './rows/slow-failover';
+import { slowReaders } from './rows/slow-readers';
 import { soak } from './rows/soak';
 import { stall } from './rows/stall';
 import { conditionalAppends, manyStreams } from './rows/streams';
@@ -84,6 +86,8 @@ const NAMED_ROWS: readonly Row[] = [
   relay,
   streamCost,
   longestTurn,
+  slowReaders,
+  crowds,
   filter,
   lists,
   appendCpu,

@@ -1,5 +1,5 @@
 /** Makes a log long: bulk appends until it has at least so many entries. */
-import type { BenchCluster } from '../cluster';
+import type { BenchCluster, BenchNode } from '../cluster';
 import { type AppendShape, appendRequests } from './events';
 import { targetOf } from './http-connection';
 import { openAll } from './load';
@@ -37,4 +37,19 @@ export async function appendLines(
       connection.close();
     }),
   );
+}
+
+export const MEGABYTE_ENTRY = 'x'.repeat(1_000_000);
+const BODY_LENGTH_MAX = 4_000_000;
+
+/** Appends exactly these entries, in order. `entryOf` returns one line of a bulk append. */
+export async function appendAll({ url }: BenchNode, count: number, entryOf: (at: number) => object): Promise<void> {
+  for (let at = 0; at < count; ) {
+    let body = '';
+    for (; at < count && body.length < BODY_LENGTH_MAX; at += 1) body += `${JSON.stringify(entryOf(at))}\n`;
+    const headers = { 'Content-Type': 'application/x-ndjson' };
+    const response = await fetch(`${url}/messages`, { method: 'POST', headers, body });
+    const text = await response.text();
+    if (response.status !== 201) throw new Error(`an append was answered ${response.status}: ${text}`);
+  }
 }

@@ -55,7 +55,7 @@ export async function appendAndRead(cluster: BenchCluster, body: WorstBody, byte
   }
 }
 
-function turnsSince(path: string, since: number): readonly Turn[] {
+export function turnsSince(path: string, since: number): readonly Turn[] {
   const lines = readFileSync(path, 'utf8').split('\n').slice(0, -1);
   return lines.map((line) => JSON.parse(line) as Turn).filter(({ at }) => at > since);
 }
@@ -74,6 +74,6 @@ function rowOf({ id, title }: WorstBody, master: readonly Turn[], secondaries: r
   };
 }
 
-function longest(turns: readonly Turn[], clock: 'wallMs' | 'cpuMs'): number {
+export function longest(turns: readonly Turn[], clock: 'wallMs' | 'cpuMs'): number {
   return Math.round(turns.reduce((most, turn) => Math.max(most, turn[clock]), 0));
 }
