@@ -37,6 +37,7 @@ import { PROBLEM_EVENT, PROBLEM_KINDS, type Problem, problemOf, sendProblem } fr
 import { isQueryReader, refuseQueries } from './query';
 import { sendRefusal } from './refusal';
 import { ResponseHeaders } from './response-headers';
+import { cutOffStalled, READER_STALLED } from './stalled-reader';
 import { textResponseOf, writeText } from './text-response';
 
 /** The settings of a node that its HTTP adapter needs. Without `host`, the `Host` header is not checked. */
@@ -241,33 +242,6 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   else writeText(ctx, text, requestIdOf(ctx), ctx.state.commonHeaders as readonly string[]);
   // A text response needs no stall timer if none of its bytes are still buffered.
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
-}
-
-/**
- * Closes the connection if the client reads nothing for `stalledMs` while response bytes are buffered for it.
- */
-function cutOffStalled(ctx: Context, stalledMs: number): void {
-  const response = ctx.res;
-  response.setTimeout(stalledMs, () => {
-    // If nothing is buffered, the silence is not the client's fault: this node is still reading the log.
-    if (response.writableLength > 0) {
-      reportStalledReader(ctx);
-      response.destroy();
-    } else response.setTimeout(stalledMs);
-  });
-  // Node sets the timeout on the socket, but it must end with this response. The next request on the same
-  // connection may wait for a long time.
-  response.prependOnceListener('finish', () => response.socket?.setTimeout(0));
-}
-
-const READER_STALLED = 'reader-stalled';
-
-/**
- * Logs that the client of this request is about to be disconnected because it has stopped reading its
- * response.
- */
-export function reportStalledReader(ctx: Context): void {
-  ctx.app.emit(READER_STALLED, ctx);
 }
 
 function logStalledReader(logger: Logger, ctx: Context): void {

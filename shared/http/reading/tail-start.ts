@@ -1,8 +1,9 @@
 /** Decides where a tail begins, sends its headers, and hands the response to tail.ts. */
 import type { Context } from 'koa';
 import { parseResumePoint, type ResumePoint, tokenAt, tokenText } from '#protocol/resume-token';
-import { reportStalledReader, setCommonHeaders } from '../app';
+import { setCommonHeaders } from '../app';
 import { invalidRequest, ProblemError, sendProblem } from '../problem';
+import { reportStalledReader } from '../stalled-reader';
 import { filterOf } from './filters/filter';
 import { setPosition } from './headers';
 import type { ReadingQuery } from './query';
