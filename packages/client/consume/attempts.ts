@@ -5,6 +5,7 @@
  * handler's output. To find the entries to park, the consumer *halves* a failed batch and handles each half
  * separately. A single entry or atomic append is not *divisible*.
  */
+import { ConsumerError, type RlogError } from '../errors';
 import { pause } from '../transport/retries';
 import type { Batch, Signals } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
@@ -51,6 +52,8 @@ export const IS_ENDING = 'made no further attempt';
  * Calls `handle` until it succeeds or the attempts are used up. Without `park`, it rejects with the error of
  * the last attempt. With `park`, a divisible batch is returned for halving at its first failure, so that the
  * attempts are spent only on the entries that fail.
+ *
+ * A failure that an outage of the log has caused is no attempt, because it says nothing about the entries.
  */
 export async function attempted<Output>(
   handle: (signal: AbortSignal) => Output,
@@ -61,7 +64,7 @@ export async function attempted<Output>(
   const { attempts = 5, minMs = 100, maxMs = 10_000, park } = options.retry ?? { attempts: 1 };
   const call = { name: options.name, seq: entries[0]?.seq, failed: aborted };
   try {
-    for (let attempt = 1; ; attempt += 1) {
+    for (let attempt = 1, calls = 1; ; calls += 1) {
       aborted.throwIfAborted();
       const isLast = attempt === attempts && park === undefined;
       try {
@@ -70,21 +73,34 @@ export async function attempted<Output>(
         return { output };
       } catch (error) {
         aborted.throwIfAborted();
-        if (isLast) throw error;
-        const mayPark = park !== undefined && !isStopping();
+        // A handler that waits for a linearizable read may time out before that read fails.
+        const isTimeout = error instanceof ConsumerError && error.reason === 'handler-timeout';
+        const isOutage = isUnconfirmed(error) || (isTimeout && options.retry !== undefined && activity.isDisconnected);
+        if (isLast && !isOutage) throw error;
+        const mayPark = park !== undefined && !isStopping() && !isOutage;
         if (mayPark && (isDivisible || attempt === attempts)) {
           // The warning is delayed, because one of the halves will probably fail too and name the entry more
           // precisely.
           if (isDivisible) warnings.defer({ entries, error, sequel: 'halved the batch for a retry' });
           return { toPark: error };
         }
+        if (!isOutage) attempt += 1;
         warnings.record({ entries, error, sequel: closed.aborted ? IS_ENDING : 'scheduled a retry' });
         if (!closed.aborted) activity.recordRetry(call, error);
       }
-      await pause(Math.min(minMs * 2 ** (attempt - 1), maxMs) * (1 - Math.random() / 4), closed);
+      await pause(Math.min(minMs * 2 ** (calls - 1), maxMs) * (1 - Math.random() / 4), closed);
       if (closed.aborted) return 'abandoned';
     }
   } finally {
     activity.endRetries(call);
   }
+}
+
+/** The number of `cause` links that are followed. The limit ends a cycle. */
+const CAUSES_MAX = 8;
+
+/** Whether the error is that of a read which no master has confirmed, or has such an error as its cause. */
+function isUnconfirmed(error: unknown, depth: number = 0): boolean {
+  const { unconfirmed, cause } = Object(error) as Partial<RlogError>;
+  return unconfirmed === true || (cause !== undefined && depth < CAUSES_MAX && isUnconfirmed(cause, depth + 1));
 }

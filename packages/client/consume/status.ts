@@ -52,7 +52,15 @@ export class Activity {
   /** The handler calls that are being retried, the oldest first. */
   private readonly retries = new Map<object, Condition>();
 
-  constructor(private readonly onChange: () => void) {}
+  constructor(
+    private readonly onChange: () => void,
+    private readonly outages: Outages,
+  ) {}
+
+  /** Whether the consumer's own requests show an outage of the log. */
+  get isDisconnected(): boolean {
+    return this.outages.cause !== undefined;
+  }
 
   get condition(): Condition {
     return this.retries.values().next().value ?? this.current;
@@ -98,7 +106,7 @@ export class StatusTracker {
   }
 
   newActivity(): Activity {
-    return new Activity(() => this.update());
+    return new Activity(() => this.update(), this.outages);
   }
 
   enter(phase: 'starting' | 'standby' | Activity): void {
