@@ -28,7 +28,7 @@ import { abortedError, isRefusal, RefusedError } from './errors';
 import { checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
-import { CONSISTENCY, type Consistency, consistencyOf, explained } from './read/consistency';
+import { CONSISTENCY, consistencyOf, guardsOf } from './read/consistency';
 import { withPositionsDefault } from './read/filter';
 import { findId } from './read/find-id';
 import { GatheredReads } from './read/gathered-reads';
@@ -207,8 +207,8 @@ export class RlogClient {
    * connection, the read resumes at any node. It never skips a selected entry or mixes entries from two
    * histories of the log, but throws instead.
    *
-   * By default the read is linearizable: it shows every append that was acknowledged before the call, and only
-   * committed entries. If no master confirms that within `retryMs`, it fails.
+   * By default the read is linearizable: it shows every append that was acknowledged before the call, and
+   * only committed entries. If no master confirms that within `retryMs`, it fails.
    *
    * Concurrent reads share requests if each reads one `stream` to its end, without a filter.
    */
@@ -241,12 +241,8 @@ export class RlogClient {
    */
   async streamInfo(name: string, options: StreamInfoOptions = {}): Promise<StreamInfo> {
     const consistency = consistencyOf(checked('streamInfo', options, STREAM_INFO));
-    const request = this.withMinSeqPosition({ ...options, ...consistency, confirmMs: this.confirmMsOf(consistency) });
-    try {
-      return await streamInfoOf(this.router, name, request);
-    } catch (error) {
-      throw explained(error, { ...consistency, hasPosition: options.minSeq !== undefined });
-    }
+    const guards = guardsOf(this.nodes, { ...consistency, hasPosition: options.minSeq !== undefined });
+    return streamInfoOf(this.router, name, this.withMinSeqPosition({ ...options, ...consistency, ...guards }));
   }
 
   /**
@@ -261,8 +257,8 @@ export class RlogClient {
   }
 
   /**
-   * Returns the consumers, sorted by name. Only a linearizable list, which is the default, says which of them
-   * are `active`.
+   * Returns the consumers, sorted by name. Only the master knows which of them are `active`, and it answers
+   * by default.
    */
   async consumers(options: ConsumersOptions = {}): Promise<ConsumerInfo[]> {
     return consumersOf(this.router, this.withMinSeqPosition(checked('consumers', options, CONSUMERS)));
@@ -325,7 +321,10 @@ export class RlogClient {
    * validate them too.
    */
   events<Events extends object = Record<string, unknown>>(): EventLog<Events>;
-  /** Returns a JSON view of typed events, which validates each value with the schema of its `type`. By default it fails at an entry of any other type. */
+  /**
+   * Returns a JSON view of typed events, which validates each value with the schema of its `type`. By default
+   * it fails at an entry of any other type.
+   */
   events<Schemas extends Readonly<Record<string, Schema>>>(
     schemas: Schemas,
     options?: EventsOptions,
@@ -351,11 +350,8 @@ export class RlogClient {
     if (typeof entry === 'object') return this.session().get(entry, options);
     const consistency = consistencyOf(options);
     const since = performance.now();
-    const found = await entryAtAnyNode(this.router, entry, consistency, { signal, timeoutMs }).catch(
-      (error: unknown) => {
-        throw explained(error, consistency);
-      },
-    );
+    const guards = guardsOf(this.nodes, consistency);
+    const found = await entryAtAnyNode(this.router, entry, consistency, { ...guards, signal, timeoutMs });
     if (found !== 'undecided') return found;
     const leftMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
     // A restricted grant may read one entry by its seq in this form too.
@@ -461,10 +457,6 @@ export class RlogClient {
     return { ...options, minSeq: minSeq === undefined ? undefined : this.own.positionOf(minSeq) };
   }
 
-  private confirmMsOf({ linearizable }: Consistency): number | undefined {
-    return linearizable ? this.nodes.confirmMs : undefined;
-  }
-
   /** Reads from a node whose log holds all the `required` positions. Only a session's read has any. */
   private readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {
     return Iteration.of((iteration) => fromOldest(options, (range) => this.entriesOf(range, required, iteration)));
@@ -476,22 +468,19 @@ export class RlogClient {
     iteration: Iteration,
   ): AsyncGenerator<Entry, void> {
     const consistency = consistencyOf(checked('read', options, READ), required.length > 0);
-    const confirmMs = this.confirmMsOf(consistency);
-    let hasBegun = false;
+    const hasPosition = options.minSeq !== undefined || required.some(({ seq }) => seq > 0);
+    const guards = guardsOf(this.nodes, { ...consistency, hasPosition });
     try {
-      const read = this.rangeOf({ ...withPositionsDefault(options), ...consistency, confirmMs }, required);
+      const read = this.rangeOf({ ...withPositionsDefault(options), ...consistency, ...guards }, required);
       const batches = read.canGather ? await read.gather(this.gathered, iteration) : read.batches(iteration);
       for await (const batch of batches) {
-        hasBegun ||= batch.length > 0;
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
           yield entry;
         }
       }
     } catch (error) {
-      if (iteration.isAbandoned) return;
-      const hasPosition = options.minSeq !== undefined || required.some(({ seq }) => seq > 0);
-      throw hasBegun ? error : explained(error, { ...consistency, hasPosition });
+      if (!iteration.isAbandoned) throw error;
     }
   }
 

@@ -31,8 +31,9 @@ import {
   upcastRecordedMessage,
 } from '@event-driven-io/emmett';
 import { copyOf } from '#client/errors';
-import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient } from '#client/index';
+import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient, RlogError, StreamInfo } from '#client/index';
 import { checked } from '#client/options';
+import { withoutAdvice } from '#client/read/consistency';
 import { parseStored, undecodable } from '#client/values/value-codec';
 
 /**
@@ -140,7 +141,7 @@ class Store implements RlogEventStore {
     // A stream never ceases to exist, so `STREAM_EXISTS` can be checked before the append instead of
     // atomically.
     if (lines.length === 0 || expected === STREAM_EXISTS) {
-      const { version, seq } = await client.streamInfo(stream, { linearizable: true, timeoutMs });
+      const { version, seq } = await this.infoOf(stream);
       assertExpectedVersionMatchesCurrent(BigInt(version), expected, 0n);
       if (lines.length === 0) return appended({ version, seq }, false);
     }
@@ -157,14 +158,14 @@ class Store implements RlogEventStore {
     });
     const knownVersion = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;
     // A repeated append has no `versions` if a trim has deleted some of its entries, so the last entry is
-    // read back.
-    const version = knownVersion ?? (await client.get(receipt, { timeoutMs }))?.version;
+    // read back. The receipt shows that it is committed, so the node need not know that yet.
+    const version = knownVersion ?? (await client.get(receipt, { committed: false, timeoutMs }))?.version;
     if (version === undefined) throw new Error(`the events are stored in "${stream}", but their version is unknown`);
     return appended({ version, seq: receipt.last }, version === lines.length);
   }
 
   async streamExists(stream: string): Promise<boolean> {
-    return (await this.versionOf(stream)) > 0;
+    return (await this.infoOf(stream)).version > 0;
   }
 
   /**
@@ -196,7 +197,7 @@ class Store implements RlogEventStore {
     const hasEndedEarly = received < count;
     // An empty read that starts after version 1 does not show where the stream ends.
     const hasSeenEnd = hasEndedEarly && (received > 0 || first === 1);
-    const latest = hasSeenEnd ? reached : await this.versionOf(stream);
+    const latest = hasSeenEnd ? reached : (await this.infoOf(stream)).version;
     // A read that ended early shows that the stream had no version above `reached`. A higher `latest` comes
     // from appends after the read, and is ignored.
     const current = BigInt(hasEndedEarly ? Math.min(latest, reached) : latest);
@@ -214,8 +215,8 @@ class Store implements RlogEventStore {
     return false;
   }
 
-  private async versionOf(stream: string): Promise<number> {
-    return (await this.client.streamInfo(stream, { linearizable: true, timeoutMs: this.timeoutMs })).version;
+  private infoOf(stream: string): Promise<StreamInfo> {
+    return this.client.streamInfo(stream, { linearizable: true, timeoutMs: this.timeoutMs }).catch(rethrowPlain);
   }
 }
 
@@ -232,11 +233,17 @@ async function* eventsOf<Stored extends Event>(
     for await (const entry of entries) yield eventUnlessErased<Stored>(entry);
   } catch (error) {
     const { kind, problem } = error as RefusedError;
-    if (kind !== 'trimmed' || typeof problem.firstVersion !== 'number') throw error;
+    if (kind !== 'trimmed' || typeof problem.firstVersion !== 'number') return rethrowPlain(error);
     const remedy = `pass { from: ${problem.firstVersion}n } to readStream, or as "read" to aggregateStream`;
     const message = `stream "${stream}" was trimmed below version ${problem.firstVersion}; to read the rest, ${remedy}`;
     throw copyOf(error as RefusedError, message);
   }
+}
+
+/** Rethrows an error without the client's advice to read without a master, which the store does not offer. */
+function rethrowPlain(error: unknown): never {
+  const failure = error as RlogError;
+  throw failure?.unconfirmed ? copyOf(failure, withoutAdvice(failure)) : error;
 }
 
 /** Converts an entry as `toEmmettEvent` does, and adds the advice to the error for an erased entry. */

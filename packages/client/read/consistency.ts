@@ -3,9 +3,11 @@
  *
  * Updates and consumers do not use these defaults. Each of their reads names the consistency that it needs.
  */
-import { copyOf, isRefusal, RefusedError, RlogError, TimeoutError } from '../errors';
+import { copyOf, isRefusal, RefusedError, type RlogError, TimeoutError } from '../errors';
 import type { Names } from '../options';
 import type { EntryRef } from '../position';
+import type { ReadGuards } from '../transport/call';
+import type { Nodes } from '../transport/nodes';
 import { isRetriable } from '../transport/retries';
 
 /** The options that say which entries a read must show, and which it may show. */
@@ -53,7 +55,7 @@ function notBoolean(name: string, value: unknown): TypeError {
   return new TypeError(`${name} must be true or false, not ${JSON.stringify(value)}`);
 }
 
-/** The sentences that `explained` adds to an error. */
+/** The sentences that `guardsOf` adds to an error. */
 const ADVICE = {
   list: '. To read without a master, pass linearizable: false, which may miss recent appends',
   read:
@@ -62,24 +64,26 @@ const ADVICE = {
   position: '. To read an entry that a node holds and does not know to be committed, pass committed: false',
 } as const;
 
-/** What `explained` must know about the read that has failed. */
-interface FailedRead extends Consistency {
-  /** The read waited for an entry, because of `minSeq` or its session. */
+interface GuardedRead extends Consistency {
+  /** The read waits for an entry, because of `minSeq` or its session. */
   readonly hasPosition?: boolean;
   /** The read is a list, which has no option `committed`. */
   readonly isList?: boolean;
 }
 
 /**
- * Returns the error for a read that has failed before its first result. If a weaker read could succeed, the
- * error is marked as `unconfirmed` and names the option for that read. It keeps its class.
+ * Returns the options for the first request of a read. They end a linearizable read after `retryMs`. If a
+ * read fails where a weaker one could succeed, they mark its error as `unconfirmed` and add the option for
+ * that read. The error keeps its class.
  */
-export function explained(error: unknown, { linearizable, committed, hasPosition, isList }: FailedRead): unknown {
-  if (!(error instanceof RlogError) || !isOutage(error)) return error;
-  const needsCommit = committed && hasPosition === true && !isList;
-  if (!linearizable && !needsCommit) return error;
-  const advice = linearizable ? ADVICE[isList ? 'list' : 'read'] : ADVICE.position;
-  return Object.assign(copyOf(error, error.message + advice), { unconfirmed: true });
+export function guardsOf(nodes: Nodes, { linearizable, committed, hasPosition, isList }: GuardedRead): ReadGuards {
+  if (linearizable) return { confirmMs: nodes.confirmMs, explain: advising(isList ? ADVICE.list : ADVICE.read) };
+  return committed && hasPosition ? { explain: advising(ADVICE.position) } : {};
+}
+
+function advising(advice: string): (error: RlogError) => RlogError {
+  return (error) =>
+    isOutage(error) ? Object.assign(copyOf(error, error.message + advice), { unconfirmed: true }) : error;
 }
 
 /** Returns an error's message without the client's options, for a program whose users cannot pass them. */

@@ -78,7 +78,7 @@ export function isFiltering(filter: Filter): boolean {
   return Object.keys(filterQuery(filter)).length > 0;
 }
 
-/** Omits the positions and fences by default if the filter has a prefix, which may match a consumer's name. */
+/** Omits the positions and fences by default under a prefix, which may match a consumer's name. */
 export function withPositionsDefault<Options extends Filter>(options: Options): Options {
   return options?.prefix !== undefined && options.positions === undefined ? { ...options, positions: false } : options;
 }

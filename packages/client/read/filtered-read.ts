@@ -8,6 +8,7 @@
  */
 import type { Entry } from '../answers';
 import { cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import type { ReadGuards } from '../transport/call';
 import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
@@ -30,13 +31,12 @@ export interface PageSource {
   exchangeHolding(token: string | null): Exchange;
 }
 
-interface Options extends Filter {
+interface Options extends Filter, ReadGuards {
   readonly stream?: string | undefined;
   readonly order?: 'asc' | 'desc' | undefined;
   readonly limit?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number | undefined;
-  readonly confirmMs?: number | undefined;
 }
 
 /** The log's first seq and the last seq that the read covers, as of the first page. */
@@ -85,9 +85,11 @@ export class FilteredRead {
 
   private async nextPage(iteration: Iteration | undefined): Promise<Page> {
     const { page, source } = this;
-    const { signal, timeoutMs, confirmMs } = this.options;
+    const { signal, timeoutMs, confirmMs, explain } = this.options;
     const call =
-      page === null ? { timeoutMs, confirmMs, exchange: source.firstExchange } : { exchange: this.resuming(page) };
+      page === null
+        ? { timeoutMs, confirmMs, explain, exchange: source.firstExchange }
+        : { exchange: this.resuming(page) };
     const read = (reply: Reply): AsyncIterable<Page> => this.pageOf(reply);
     const pages = source.nodes.stream(() => this.spec(), read, { ...call, signal, iteration, wait: 'bounded' });
     for await (const next of pages) return next;

@@ -6,7 +6,7 @@
  */
 import type { Entry } from '../answers';
 import { isRefusal } from '../errors';
-import type { CallOptions } from '../transport/call';
+import type { CallOptions, ReadGuards } from '../transport/call';
 import type { Exchange } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { Consistency, ConsistencyOptions } from './consistency';
@@ -27,7 +27,7 @@ export async function entryAtAnyNode(
   router: ReadRouter,
   seq: number,
   { linearizable, committed }: Consistency,
-  call: CallOptions,
+  call: CallOptions & ReadGuards,
 ): Promise<Entry | null | 'undecided'> {
   const { nodes } = router;
   // The router asks another node if a stale node answers 404. `expectedStatus` lets the router see that

@@ -10,7 +10,7 @@ import type { Exchange, RequestOptions } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
-import { consistencyOf, explained } from './consistency';
+import { consistencyOf, guardsOf } from './consistency';
 import { filterQuery } from './filter';
 import { holding } from './holding';
 import { numberIn, RESUME_WAIT_MS, type ReadOptions } from './read';
@@ -123,7 +123,7 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
   }
 }
 
-async function firstPage<Item>(
+function firstPage<Item>(
   router: ReadRouter,
   { path, query }: RequestSpec,
   options: Located<ConsumersOptions> & Pick<RequestOptions, 'iteration'>,
@@ -136,12 +136,8 @@ async function firstPage<Item>(
   const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
   const exchange = router.route(holding(router.nodes, holds), timeoutMs);
   const spec = { path, query: { ...query, ...required }, isForMaster: linearizable };
-  const confirmMs = linearizable ? router.nodes.confirmMs : undefined;
-  try {
-    return await pageOf(router, spec, { signal, timeoutMs, confirmMs, iteration, exchange, wait: 'bounded' });
-  } catch (error) {
-    throw explained(error, { ...consistency, isList: true });
-  }
+  const guards = guardsOf(router.nodes, { ...consistency, isList: true });
+  return pageOf(router, spec, { ...guards, signal, timeoutMs, iteration, exchange, wait: 'bounded' });
 }
 
 /**

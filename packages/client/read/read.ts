@@ -10,7 +10,7 @@ import { cutOffError, SilenceError, TimeoutError, UnreachableError } from '../er
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
 import type { Attempt } from '../transport/attempt';
-import type { CallOptions, OwnCallOptions } from '../transport/call';
+import type { CallOptions, ReadGuards } from '../transport/call';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import type { Iteration } from './abandon';
@@ -76,9 +76,7 @@ export const READ: Names<ReadOptions> = {
 };
 
 /** The options of a `RangeRead`, which applies no defaults. `linearizable` implies `committed`. */
-export type RangeOptions = Resolved<ReadOptions> &
-  Pick<OwnCallOptions, 'confirmMs'> &
-  (Consistency | { readonly linearizable: true });
+export type RangeOptions = Resolved<ReadOptions> & ReadGuards & (Consistency | { readonly linearizable: true });
 
 const HEADERS = { Accept: 'application/x-ndjson' };
 /** How long a node may wait for the entries that a resumed read needs. After that, the next node is tried. */
@@ -201,7 +199,7 @@ export class RangeRead {
   /** Yields the entries as they arrive, one or more at a time. @throws RlogError */
   batches(iteration?: Iteration): AsyncGenerator<readonly Entry[], void> {
     if (isFiltering(this.options)) return new FilteredRead(this.pageSource(), this.options).batches(iteration);
-    const { signal } = this.options;
+    const { signal, explain } = this.options;
     const { timeoutMs, confirmMs, silence } = this;
     return this.router.nodes.stream(
       () => this.nextSpec(),
@@ -210,6 +208,7 @@ export class RangeRead {
         signal,
         timeoutMs,
         confirmMs,
+        explain,
         silence,
         iteration,
         wait: 'bounded',
@@ -256,7 +255,7 @@ export class RangeRead {
       fromVersion,
       fromTime,
       limit,
-      committed: this.committed || undefined,
+      committed: (this.committed && !linearizable) || undefined,
       linearizable: linearizable || undefined,
       minSeq,
       stream,

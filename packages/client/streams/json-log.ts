@@ -124,13 +124,14 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     options?: ReadOptions & OfTypes<Read, Type>,
   ): AsyncGenerator<Selected<Read, Type>, void>;
   read(options?: ReadOptions): AsyncGenerator<Read, void> {
-    // A node's filter would keep a read from sharing a request, and would divide a long read into pages. So
-    // the view itself drops the positions, unless they would count against a limit.
-    const needsFilter = options?.limit !== undefined && options.positions === undefined;
-    const entries = this.client.read(needsFilter ? { ...options, positions: false } : options);
+    let entries: AsyncGenerator<Entry, void> | undefined;
+    const values = this.valuesOf(options, (asked) => {
+      entries = this.client.read(asked);
+      return entries;
+    });
     // A generator queues `return()` behind a pending `next()`. So `onAbandon` ends the inner read directly,
     // which interrupts its request.
-    return onAbandon(this.valuesOf(entries, options?.positions === true), () => entries.return());
+    return onAbandon(values, () => entries?.return());
   }
 
   /** Follows the log, and gives each entry its parsed `value`. See `RlogClient.tail`. */
@@ -216,9 +217,22 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     };
   }
 
-  private async *valuesOf(entries: AsyncIterable<Entry>, showsPositions: boolean): AsyncGenerator<Read, void> {
-    for await (const entry of entries)
-      if (showsPositions || this.codec.shows(entry)) yield this.codec.decode(entry) as unknown as Read;
+  /**
+   * Yields the entries of a read, with their values.
+   *
+   * The view drops the positions itself where it can. A node's filter would keep a read from sharing a
+   * request, and would divide a long read into pages. But positions must not count against a `limit`, so such
+   * a read needs the filter. A read of one entry first tries without it, because a restricted grant may look
+   * up an entry by its seq only without a filter.
+   */
+  private async *valuesOf(options: ReadOptions | undefined, read: TextLog['read']): AsyncGenerator<Read, void> {
+    const { limit, positions } = options ?? {};
+    const filtered = (): ReadOptions => ({ ...options, positions: false });
+    const needsFilter = positions === undefined && limit !== undefined && limit !== 1;
+    for await (const entry of read(needsFilter ? filtered() : options)) {
+      if (positions === true || this.codec.shows(entry)) yield this.codec.decode(entry) as unknown as Read;
+      else if (limit === 1 && positions === undefined) return yield* this.valuesOf(filtered(), read);
+    }
   }
 
   private async *eventsOf(

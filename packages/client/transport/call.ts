@@ -37,7 +37,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The options of a call that the client makes by itself, for an update or a consumer. */
+/** The options of a call that only the client itself sets. */
 export interface OwnCallOptions extends CallOptions {
   /**
    * If true, `timeoutMs` does not count the time for which the application is paused (clock.ts). The client
@@ -50,7 +50,12 @@ export interface OwnCallOptions extends CallOptions {
    * holds only until the response begins, because a large entry may take longer on a slow link.
    */
   readonly confirmMs?: number | undefined;
+  /** Adds advice to the error of a call that fails before any 2xx response has begun. */
+  readonly explain?: ((error: RlogError) => RlogError) | undefined;
 }
+
+/** The options with which a read of the application ends in time, and explains its failure. */
+export type ReadGuards = Pick<OwnCallOptions, 'confirmMs' | 'explain'>;
 
 export interface CallKind {
   /**
@@ -80,6 +85,7 @@ export class Call {
   /** Reports outages to a consumer or a subscription. It is undefined for all other calls. */
   readonly contact: Contact | undefined;
   private hasFailed = false;
+  private hasResponse = false;
   private isInFlight = false;
   private sentAt = 0;
   private attempt: Attempt | null = null;
@@ -124,13 +130,8 @@ export class Call {
     const storedSoFar = (): Stored => (this.isInFlight ? 'unknown' : false);
     const end = (error: RlogError): void =>
       interrupt(error instanceof TimeoutError ? this.withWaitDetails(error) : error);
-    // A master without a quorum holds each attempt before it refuses, so its last refusal names the cause.
-    const expire = (): void =>
-      end(
-        this.isConfirming && this.refusal !== null && this.refusal.failuresSince < this.retries.nodes
-          ? this.refusal.error
-          : new TimeoutError('no answer came in time', storedSoFar(), null),
-      );
+    const late = this.isConfirming ? 'the read was not confirmed within retryMs' : 'no answer came in time';
+    const expire = (): void => end(this.unconfirmedCause() ?? new TimeoutError(late, storedSoFar(), null));
     const onDeadline = (): void => {
       if (this.isInFlight && this.kind.isTimedByNode)
         this.cancelTimer = startTimer(expire, NODE_TIMEOUT_GRACE_MS, this.deadlineClock);
@@ -198,6 +199,7 @@ export class Call {
 
   /** Records that a 2xx response has begun, which ends the deadline `confirmMs`. */
   responded(): void {
+    this.hasResponse = true;
     if (this.isConfirming) this.liftDeadline();
   }
 
@@ -215,7 +217,8 @@ export class Call {
    */
   errorFor(error: RlogError): RlogError {
     this.hasFailed = true;
-    return this.causeOf(error).withStored(this.storedAfter(error), this.kind.ids);
+    const cause = this.causeOf(error).withStored(this.storedAfter(error), this.kind.ids);
+    return this.hasResponse ? cause : (this.options.explain?.(cause) ?? cause);
   }
 
   /**
@@ -239,6 +242,16 @@ export class Call {
     this.cancelTimer?.();
     this.unwatch?.();
     this.contact?.end(!this.hasFailed);
+  }
+
+  /**
+   * Returns the recent failure that explains why the deadline `confirmMs` has passed, or null. A master
+   * without a quorum holds each attempt before it refuses, so that deadline usually interrupts an attempt.
+   */
+  private unconfirmedCause(): RlogError | null {
+    const { refusal, retries } = this;
+    if (!this.isConfirming) return null;
+    return refusal !== null && refusal.failuresSince < retries.nodes ? refusal.error : retries.silence;
   }
 
   /**

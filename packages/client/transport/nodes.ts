@@ -54,7 +54,7 @@ import {
 } from '../errors';
 import { redirectTargetOf, urlOf } from './address';
 import { Attempt } from './attempt';
-import { Call, type CallKind, type CallOptions, type OwnCallOptions } from './call';
+import { Call, type CallKind, type CallOptions, type ReadGuards } from './call';
 import { Clock } from './clock';
 import { Cluster, type NodeState, RESPONSE_TIME_FACTOR, SUSPECT_AFTER_MS_MIN, type Subject, stateIn } from './cluster';
 import { checkFilters } from './filter-count';
@@ -96,7 +96,7 @@ interface NodesOptions {
  */
 export type Exchange = (spec: RequestSpec, attempt: Attempt) => Promise<Reply>;
 
-export interface RequestOptions extends CallOptions, Pick<OwnCallOptions, 'confirmMs'> {
+export interface RequestOptions extends CallOptions, ReadGuards {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
   readonly exchange?: Exchange;
   /**
@@ -562,9 +562,11 @@ function needsOf(spec: RequestSpec): Waiting['needs'] {
  * Whether the node's own time limit (its setting `MAX_WAIT_MS`) has ended a wait for which the caller has
  * more time.
  */
-function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions): boolean {
+function isWaitCutShort(error: RlogError, call: Call, { wait, confirmMs }: RequestOptions): boolean {
   if (!(error instanceof TimeoutError) || wait === undefined) return false;
-  return Number.isFinite(call.leftMs) ? call.hasTimeAfter(0) : wait === 'unbounded';
+  return Number.isFinite(call.leftMs)
+    ? call.hasTimeAfter(0)
+    : wait === 'unbounded' || confirmMs === Number.POSITIVE_INFINITY;
 }
 
 /**
