@@ -20,7 +20,7 @@ export function filters(target: Target) {
   );
 
   it.each([
-    [{ prefix: 'sift-' }, 'acde'],
+    [{ prefix: 'sift-', positions: true }, 'acde'],
     [{ prefix: ['unsifted', 'sift-1', 'sift-1'] }, 'abde'],
     [{ prefix: ['unsifted', 'sift-1'], types: ['Sifted'], order: 'desc' }, 'ba'],
     [{ prefix: 'sift-', positions: false, order: 'desc' }, 'eda'],
@@ -59,13 +59,13 @@ export function filters(target: Target) {
     expect(
       await text(
         keeping((at) => at !== 1, 10_000),
-        { prefix: 'sift-' },
+        { prefix: 'sift-', positions: true },
       ),
     ).toBe('acde');
     expect(
       await text(
         keeping((at) => at < 2, 10_000),
-        { prefix: 'sift-', order: 'desc' },
+        { prefix: 'sift-', positions: true, order: 'desc' },
       ),
     ).toBe('edca');
     await expect(

@@ -11,6 +11,7 @@ import { consumers } from './consumers';
 import { deployments } from './deployments';
 import { emmett } from './emmett';
 import { filters } from './filters';
+import { positions } from './positions';
 import { prefixes } from './prefixes';
 import { standbys } from './standbys';
 import { starts } from './starts';
@@ -35,6 +36,7 @@ export function clientSuite(target: Target) {
   describe('a standby', () => standbys(target));
   describe('the status', () => statuses(target));
   describe('a JSON view', () => values(target));
+  describe('positions and unknown events', () => positions(target));
   describe('the Emmett store', () => emmett(target));
   describe('in a deployment', () => deployments(target));
   describe('with concurrency', () => concurrency(target));

@@ -126,7 +126,10 @@ export function values(target: Target) {
       await expect(view.append(null, { stream })).rejects.toThrow('an event needs a type');
     expect(await valuesOf(events, stream)).toEqual([{ n: 1 }, null]);
     await target.log.append('null', { stream, type: 'unknown' });
-    await expect(valuesOf(events, stream)).rejects.toThrow('the type "unknown" is not one of paid, closed');
+    await expect(all(events.read({ stream }))).rejects.toThrow('this strict view knows only paid, closed');
+    const lenient = target.log.events({ paid: AMOUNT, closed: z.null() }, { strict: false });
+    expect(await all(lenient.read({ stream }))).toHaveLength(3);
+    await expect(valuesOf(lenient, stream)).rejects.toThrow('the type "unknown" is not one of paid, closed');
   });
 
   it('refuses what is no schema', () => {

@@ -256,7 +256,7 @@ describe('behind a proxy', () => {
 
 it.each([
   [false, /try another node$/],
-  [true, /try another node, without linearizable$/],
+  [true, /try another node, with linearizable: false$/],
 ])('a search for consumers that stalls (linearizable: %s) succeeds at another node', async (linearizable, advice) => {
   const nodes = await TwoNodes.start();
   stops.push(() => nodes.stop());
@@ -267,7 +267,7 @@ it.each([
   const at = (node) => new RlogClient({ urls: [node], fetch: stalling });
   // A linearizable request reaches the stalled master through any node.
   await advised(at(linearizable ? other : master).consumers({ linearizable }), advice);
-  expect(await at(other).consumers()).toEqual([]);
+  expect(await at(other).consumers({ linearizable: false })).toEqual([]);
 });
 
 describe('a client that reaches the nodes by a host name', () => {

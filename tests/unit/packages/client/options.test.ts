@@ -42,7 +42,7 @@ test.each<[call: string, run: (log: RlogClient) => Promise<unknown>, remedy: str
     (log) => log.tail(wrong).next(),
     'it has from, fromVersion, fromTime, after, committed, signal, stream, prefix, types, headers, positions',
   ],
-  ['get', (log) => log.get(1, wrong), 'it has signal, timeoutMs'],
+  ['get', (log) => log.get(1, wrong), 'it has signal, timeoutMs, committed, linearizable'],
   ['history', (log) => log.history(1, wrong), 'it has signal, timeoutMs'],
   ['health', (log) => log.health(wrong), 'it has signal, timeoutMs'],
   ['members', (log) => log.members(wrong), 'it has signal, timeoutMs'],

@@ -7,6 +7,7 @@ import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
 const LIMITS = { defaultWriteConcern: 'all', messageBytesMax: 2 ** 20, bodyBytesMax: 2 ** 20 } as const;
+const AT_ANY_NODE = { linearizable: false };
 const LOST = { name: 'RefusedError', kind: 'other-history', status: 409 };
 
 let a: FakeMaster;
@@ -101,9 +102,9 @@ describe('after a failover or a cut answer', () => {
   ])('a read whose answers are cut %s yields exactly the promised range', async (_, cut) => {
     moveHeads(5, 4);
     const log = connect(proxy(cut));
-    expect(await seqsOf(log.read({ from: 2, limit: 3 }))).toEqual([2, 3, 4]);
-    expect(await seqsOf(log.read({ committed: true }))).toEqual([1, 2, 3, 4]);
-    const read = log.read();
+    expect(await seqsOf(log.read({ from: 2, limit: 3, committed: false }))).toEqual([2, 3, 4]);
+    expect(await seqsOf(log.read({ linearizable: false }))).toEqual([1, 2, 3, 4]);
+    const read = log.read({ committed: false });
     await read.next();
     moveHeads(9);
     expect(await seqsOf(read)).toEqual([2, 3, 4, 5]);
@@ -111,7 +112,7 @@ describe('after a failover or a cut answer', () => {
 
   it('a read does not resume in another history', async () => {
     moveHeads(5, 1);
-    const read = connect(proxy(firstLine)).read({ from: 2 });
+    const read = connect(proxy(firstLine)).read({ from: 2, committed: false });
     await read.next();
     failOver(1, 9);
     await expect(read.next()).rejects.toMatchObject(LOST);
@@ -124,7 +125,7 @@ describe('a read fails', () => {
   });
 
   it('when the answer does not say where it ends', async () => {
-    await expect(seqsOf(connect(async () => new Response('')).read())).rejects.toThrow('no header Rlog-Head');
+    await expect(seqsOf(connect(async () => new Response('')).read())).rejects.toThrow('no header Rlog-Commit');
   });
 
   it('when the rest is trimmed, also in a session', async () => {
@@ -206,7 +207,7 @@ describe('a session', () => {
   it('reports once that an entry which it has read is lost', async () => {
     moveHeads(3, 1);
     const session = connect().session();
-    await session.get(3);
+    await session.get(3, { committed: false });
     failOver(1, 2);
     await expect(seqsOf(session.read())).rejects.toMatchObject(LOST);
     expect(await seqsOf(session.read())).toEqual([1, 2]);
@@ -225,7 +226,7 @@ describe.each(['removed', 'no-master'] as const)('a stale node (%s)', (stale) =>
   it('is left by reads', async () => {
     a.reader.stale = stale;
     b.reader.moveHead(2);
-    expect(await seqsOf(connect().read())).toEqual([1, 2]);
+    expect(await seqsOf(connect().read(AT_ANY_NODE))).toEqual([1, 2]);
     expect(await seqsOf(connect().read({ minSeq: 2 }))).toEqual([1, 2]);
     expect(await connect().get(2)).toMatchObject({ seq: 2 });
   });
@@ -239,14 +240,14 @@ describe.each(['removed', 'no-master'] as const)('a stale node (%s)', (stale) =>
     await tail.return();
   });
 
-  it('serves a plain read when no node has more', async () => {
+  it('serves a read that needs no master when no node has more', async () => {
     a.reader.stale = stale;
     b.reader.stale = 'no-master';
     b.reader.moveHead(2);
     const log = connect();
-    expect(await seqsOf(log.read())).toEqual([1, 2]);
+    expect(await seqsOf(log.read(AT_ANY_NODE))).toEqual([1, 2]);
     await services[1]?.stop();
-    expect(await seqsOf(log.read())).toEqual([1]);
-    expect(await log.get(2)).toBeNull();
+    expect(await seqsOf(log.read(AT_ANY_NODE))).toEqual([1]);
+    expect(await log.get(2, AT_ANY_NODE)).toBeNull();
   });
 });

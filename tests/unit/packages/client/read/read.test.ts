@@ -31,9 +31,9 @@ describe('a read', () => {
   it('yields the entries in order, as many as are asked for', async () => {
     master.reader.messageOf = () => 'ä'.repeat(1_000);
     master.reader.moveHead(500, 400);
-    expect(await seqsOf(log.read())).toEqual(Array.from({ length: 500 }, (_, at) => at + 1));
-    expect(await seqsOf(log.read({ from: 399, committed: true }))).toEqual([399, 400]);
-    expect(await seqsOf(log.read({ from: 7, limit: 2 }))).toEqual([7, 8]);
+    expect(await seqsOf(log.read({ committed: false }))).toEqual(Array.from({ length: 500 }, (_, at) => at + 1));
+    expect(await seqsOf(log.read({ from: 399, linearizable: false }))).toEqual([399, 400]);
+    expect(await seqsOf(log.read({ from: 7, limit: 2, linearizable: false }))).toEqual([7, 8]);
   });
 
   it('of a log without entries yields nothing', async () => {
@@ -112,14 +112,18 @@ describe('a tail', () => {
   it('resumes behind a token, and is told what was truncated', async () => {
     master.reader.moveHead(5, 3);
     let token = '';
-    await follow({ after: 4 }, (event) => {
+    await follow({ after: 4, committed: false }, (event) => {
       token = event.token;
       return false;
     });
     master.reader.moveHead(3);
     master.reader.beginReign('2b');
     master.reader.moveHead(5);
-    expect(await follow({ after: token }, (event) => !event.token.startsWith('5-'))).toEqual(['cut 4', 4, 5]);
+    expect(await follow({ after: token, committed: false }, (event) => !event.token.startsWith('5-'))).toEqual([
+      'cut 4',
+      4,
+      5,
+    ]);
   });
 
   it('ends quietly when its signal aborts', async () => {

@@ -9,7 +9,7 @@ const CALLS = Object.entries({
   append: (log, options) => log.append('a', options),
   appendMany: (log, options) => log.appendMany(['a', 'b'], options),
   waitFor: (log, options) => log.waitFor(1, options),
-  get: (log, options) => log.get(1, options),
+  get: (log, options) => log.get(1, { ...options, committed: false }),
   health: (log, options) => log.health(options),
   members: (log, options) => log.members(options),
 });

@@ -18,8 +18,8 @@ describe('a silent read', () => {
   test('does not wait for its frozen master again when the other node turns stale', async () => {
     const answer = (n) => Response.json({ n }, { headers: n > 2 ? { 'Rlog-Stale': 'no-master' } : {} });
     const { log } = connect((n, host) => (host === 'a' ? never() : answer(n)), { urls: ['a', 'b'] });
-    expect(await endWithin(310, log.streamInfo('s'))).toEqual({ n: 2 });
-    expect(await endWithin(100, log.streamInfo('s'))).toEqual({ n: 3 });
+    expect(await endWithin(310, log.streamInfo('s', { linearizable: false }))).toEqual({ n: 2 });
+    expect(await endWithin(100, log.streamInfo('s', { linearizable: false }))).toEqual({ n: 3 });
   });
 
   test('gets copies that back off, and each replaces the last', async () => {

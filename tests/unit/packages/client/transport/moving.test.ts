@@ -130,7 +130,7 @@ test('a node that hangs holds up only the first read at a lagging one', async ()
   const times = [];
   for (const _ of 'abc') {
     const since = performance.now();
-    void log.streamInfo('s').then(() => times.push(performance.now() - since));
+    void log.streamInfo('s', { linearizable: false }).then(() => times.push(performance.now() - since));
     await jest.advanceTimersByTimeAsync(3_000);
   }
   expect(times).toEqual([2_000, 50, 50]);
@@ -146,7 +146,7 @@ test.each([1, 64])('%i reads that have left a silent node do not wait for it aga
   const log = new RlogClient({ urls: ['a', 'b', 'c'], fetch });
   const ended = [];
   for (let at = 0; at < count; at += 1) {
-    const entries = log.read({ stream: `order-${at}` });
+    const entries = log.read({ stream: `order-${at}`, linearizable: false });
     void entries.next().then(({ done }) => ended.push(done));
   }
   await jest.advanceTimersByTimeAsync(3_500);

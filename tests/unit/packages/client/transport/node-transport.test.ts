@@ -262,7 +262,9 @@ it.each([
   const sockets = [];
   handle = ({ url: path, socket }, response) => {
     const isFirst = path.startsWith('/messages') && sockets.push(socket) === 1;
-    response.writeHead(isFirst ? status : 200, { 'Content-Type': 'application/json' }).end('{"seq":1}');
+    response
+      .writeHead(isFirst ? status : 200, { 'Content-Type': 'application/json', 'Rlog-Commit': 1 })
+      .end('{"seq":1}');
   };
   expect(await new RlogClient({ urls: [url] }).get(1)).toMatchObject({ seq: 1 });
   expect([sockets.length, new Set(sockets).size]).toEqual([2, expected]);

@@ -132,7 +132,9 @@ describe('the error after the master has been silent for retryMs', () => {
   test('is also that of gathered reads', async () => {
     const log = connectBeside(down);
     const reads = ['x', 'y'].map((stream) => log.read({ stream }).next());
-    expect(await endWithin(14_000, Promise.all(reads))).toMatchObject({ message: SILENCE });
+    expect(await endWithin(14_000, Promise.all(reads))).toMatchObject({
+      message: expect.stringContaining(`${SILENCE}. To read without a master`),
+    });
   });
 
   test('is also that of the appends that are queued behind the silent one', async () => {
@@ -159,7 +161,7 @@ test('the timeout of a read that has left a stale node names the node at which i
   const current = (url) => (url.includes('/streams/') ? never() : Response.json([], { headers: positions }));
   const answer = (_, host) => (host === 'a' ? delayed(200, stale()) : current(sent.at(-1).url));
   const { log, sent } = connect(answer, { urls: ['a', 'b'], probe: never, retryMs: 30_000 });
-  expect(await endWithin(2_100, log.streamInfo('s', { timeoutMs: 1_000 }))).toMatchObject({
+  expect(await endWithin(2_100, log.streamInfo('s', { linearizable: false, timeoutMs: 1_000 }))).toMatchObject({
     message: 'no answer came in time; the request has waited at http://b for 1.8 s',
   });
 });
