@@ -250,7 +250,14 @@ for (const [release, describeIf, distOf] of RELEASES) {
     test(
       'a restricted grant reads, looks up and lists its own streams',
       onCluster(
-        { secondaries: [], env: { API_TOKEN: 'api-token', GRANTS_FILE: writeGrants(TEAMS) }, distOf },
+        {
+          secondaries: [],
+          env: {
+            API_TOKEN: 'api-token',
+            GRANTS_FILE: writeGrants({ ...TEAMS, orders: { ...TEAMS.orders, read: ['orders.'] } }),
+          },
+          distOf,
+        },
         async (cluster) => {
           const master = await cluster.startMaster();
           const [orders, shipping] = ['orders-token', 'shipping-token'].map((token) => clientOf([master], { token }));

@@ -22,7 +22,7 @@ it(
     const count = 320;
     await Promise.all(Array.from({ length: count }, () => client.append('x'.repeat(50_000), { w: 'all' })));
     const seqs: number[] = [];
-    for await (const { seq } of clientOf(first).read()) {
+    for await (const { seq } of clientOf(first).read({ committed: false })) {
       if (seq === 1)
         await first.process.line('that it cut the reader off', ({ event }) => event === 'http.reader-cut-off');
       seqs.push(seq);
