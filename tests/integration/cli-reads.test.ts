@@ -1,4 +1,7 @@
 /** What the reading commands of `rlog` show and say on real nodes, with and without a master. */
+import { once } from 'node:events';
+import { createServer, get } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -178,6 +181,29 @@ it(
     await expectNoAnswers([master]);
     expect(await rlog('list --uncommitted', [master])).toMatchObject({ code: 0, out: PLACED, complaints: '' });
     expect(await rlog('list --allow-stale', [master])).toMatchObject({ code: 0, out: '' });
+  }),
+);
+
+it(
+  'a load balancer is not taken for a secondary',
+  onCluster({}, async (cluster) => {
+    await cluster.start();
+    await place(cluster);
+    let turn = 0;
+    const balancer = createServer((request, response) => {
+      const { url } = cluster.node(turn++ % 2 === 0 ? 'secondary-1' : 'secondary-2');
+      get(`${url}${request.url}`, { headers: request.headers }, (answer) =>
+        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+      );
+    });
+    await once(balancer.listen(0, '127.0.0.1'), 'listening');
+    try {
+      const url = `http://127.0.0.1:${(balancer.address() as AddressInfo).port}`;
+      expect(await runRlog(['list', '--url', url], {})).toMatchObject({ code: 0, out: PLACED, complaints: '' });
+    } finally {
+      balancer.close();
+      balancer.closeAllConnections();
+    }
   }),
 );
 
