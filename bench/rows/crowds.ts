@@ -1,4 +1,6 @@
-/** Measures the peak memory and the longest turn of a sole master at which a crowd of readers asks at once. */
+/**
+ * Measures the peak memory and the longest turn of a sole master at which a crowd of readers asks at once.
+ */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';

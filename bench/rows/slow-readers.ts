@@ -102,7 +102,9 @@ async function onSoleMaster(context: BenchContext, scenario: Scenario): ReturnTy
   }
 }
 
-/** A burst of appends puts idle slow tails behind. One fast tail runs among them, and another starts later. */
+/**
+ * A burst of appends puts idle slow tails behind. One fast tail runs among them, and another starts later.
+ */
 async function behindTails(
   scene: Scene,
   crowd: string,

@@ -37,7 +37,7 @@ import { PROBLEM_EVENT, PROBLEM_KINDS, type Problem, problemOf, sendProblem } fr
 import { isQueryReader, refuseQueries } from './query';
 import { sendRefusal } from './refusal';
 import { ResponseHeaders } from './response-headers';
-import { cutOffStalled, READER_STALLED } from './stalled-reader';
+import { type CutOffCause, cutOffStalled, READER_CUT_OFF } from './stalled-reader';
 import { textResponseOf, writeText } from './text-response';
 
 /** The settings of a node that its HTTP adapter needs. Without `host`, the `Host` header is not checked. */
@@ -99,7 +99,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   const app = new Koa();
   const { logger, router, http } = options;
   app.on('error', (error: unknown, ctx?: Context) => logStreamError(logger, error, ctx));
-  app.on(READER_STALLED, (ctx: Context) => logStalledReader(logger, ctx));
+  app.on(READER_CUT_OFF, (ctx: Context, cause: CutOffCause) => logCutOff(logger, ctx, cause));
   const refusals = http?.grants && new RefusalLog(logger, GrantGuard.of(http.grants));
   if (refusals) app.on(PROBLEM_EVENT, (ctx: Context, problem: Problem) => refusals.record(ctx, problem));
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
@@ -244,9 +244,9 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
 }
 
-function logStalledReader(logger: Logger, ctx: Context): void {
+function logCutOff(logger: Logger, ctx: Context, cause: CutOffCause): void {
   const { remoteAddress: address, remotePort: port } = ctx.req.socket;
-  logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, ...logFieldsOf(ctx) });
+  logEvent(logger, 'warn', 'http.reader-cut-off', { cause, address, port, ...logFieldsOf(ctx) });
 }
 
 /** Returns the fields that identify a request in a log line. */

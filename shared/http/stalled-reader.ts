@@ -1,29 +1,65 @@
-/** Disconnects a client that has stopped reading its response. */
+/** Detects a client that has stopped reading its response, and reports the readers that are disconnected. */
+import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
 
+/** The app's event for a reader that is about to be disconnected. It has the context and a `CutOffCause`. */
+export const READER_CUT_OFF = 'reader-cut-off';
+
 /**
- * Closes the connection if the client reads nothing for `stalledMs` while response bytes are buffered for it.
+ * - `stalled`: the client has stopped reading.
+ * - `memory`: another reader has taken its place (reading/limits/held-bytes.ts).
  */
-export function cutOffStalled(ctx: Context, stalledMs: number): void {
+export type CutOffCause = 'stalled' | 'memory';
+
+/**
+ * A reader that cannot resume gets this multiple of `stalledMs`. The kernel reports progress only after a
+ * third of a socket's buffer was sent, which can be more than 1 MB.
+ */
+const UNRESUMABLE_FACTOR = 6;
+
+/** The TCP handle below a TLS socket. Node.js does not document it. */
+interface TlsInternals {
+  readonly _handle?: { readonly _parent?: { readonly bytesWritten: number; readonly writeQueueSize: number } };
+}
+
+export function reportCutOff(ctx: Context, cause: CutOffCause): void {
+  ctx.app.emit(READER_CUT_OFF, ctx, cause);
+}
+
+/** Makes `cutOffStalled` wait longer for this response, whose client would have to begin again. */
+export function markUnresumable(ctx: Context): void {
+  ctx.state.isUnresumable = true;
+}
+
+/**
+ * Calls `cutOff` if the client reads nothing for `stalledMs` while response bytes are buffered for it. A part
+ * of a large write counts as progress.
+ */
+export function cutOffStalled(ctx: Context, stalledMs: number, cutOff = (): void => void ctx.res.destroy()): void {
   const response = ctx.res;
-  response.setTimeout(stalledMs, () => {
+  const ms = ctx.state.isUnresumable === true ? UNRESUMABLE_FACTOR * stalledMs : stalledMs;
+  let sentBefore = sentBelowTls(response);
+  response.setTimeout(ms, () => {
+    const sent = sentBelowTls(response);
     // If nothing is buffered, the silence is not the client's fault: this node is still reading the log.
-    if (response.writableLength > 0) {
-      reportStalledReader(ctx);
-      response.destroy();
-    } else response.setTimeout(stalledMs);
+    if (response.writableLength === 0 || sent !== sentBefore) {
+      sentBefore = sent;
+      return void response.setTimeout(ms);
+    }
+    response.setTimeout(0);
+    reportCutOff(ctx, 'stalled');
+    cutOff();
   });
   // Node sets the timeout on the socket, but it must end with this response. The next request on the same
   // connection may wait for a long time.
   response.prependOnceListener('finish', () => response.socket?.setTimeout(0));
 }
 
-export const READER_STALLED = 'reader-stalled';
-
 /**
- * Logs that the client of this request is about to be disconnected because it has stopped reading its
- * response.
+ * Returns the encrypted bytes that the kernel has taken, or null without TLS. The timeout of a plain socket
+ * notices the progress of a write by itself, but that of a TLS socket sees only whole writes.
  */
-export function reportStalledReader(ctx: Context): void {
-  ctx.app.emit(READER_STALLED, ctx);
+function sentBelowTls({ socket }: ServerResponse): number | null {
+  const tcp = (socket as TlsInternals | null)?._handle?._parent;
+  return tcp ? tcp.bytesWritten - tcp.writeQueueSize : null;
 }

@@ -4,7 +4,7 @@
  *
  * A trailer proves that a backup is complete. The response is cut off without one in these cases:
  *
- * - The client reads nothing for the time that the app allows (`stalledMs`).
+ * - The client reads nothing for a long time (#http/stalled-reader).
  * - The node stops, changes its role or reopens its store.
  * - A record cannot be read.
  * - The node has deleted trimmed records that the backup still needs. It keeps them for up to 10 minutes,
@@ -26,6 +26,7 @@ import type { Read, Reads } from '#http/reading/limits/reads';
 import type { LogReader } from '#http/reading/log-reader';
 import { LOG_QUERY, READING_QUERY } from '#http/reading/query';
 import { checkLog } from '#http/reading/shown';
+import { markUnresumable } from '#http/stalled-reader';
 import { BACKUP_MEDIA_TYPE, parseSince, SIZE_HEADER } from '#storage/backup/format';
 import { type BackupSource, CHUNK_BYTES, type Refusal } from '#storage/backup/source';
 
@@ -91,7 +92,7 @@ async function sendBackup(ctx: Context, parts: BackupParts, concurrency: Concurr
   checkRunning(stopping);
   concurrency.take();
   onClose(ctx.res, () => concurrency.give());
-  const read = parts.reads.open(ctx.res);
+  const read = parts.reads.open(ctx);
   const backup = await read.step(
     () => backups.begin(since, new Date()),
     () => CHUNK_BYTES,
@@ -106,6 +107,7 @@ async function sendBackup(ctx: Context, parts: BackupParts, concurrency: Concurr
   setPosition(ctx, reader.position());
   ctx.set({ 'Content-Type': BACKUP_MEDIA_TYPE, 'Cache-Control': 'no-store', [SIZE_HEADER]: String(backup.bytes) });
   ctx.status = 200;
+  markUnresumable(ctx);
   ctx.body = Readable.from(inSteps(backup.chunks, read), {
     objectMode: false,
     highWaterMark: CHUNK_BYTES,

@@ -42,7 +42,10 @@ export async function sendEntries(ctx: Context, reading: Reading, attempt = 1): 
     : waited;
   const isSent =
     format === 'events' ? sendTail(ctx, request, reading) : await sendFinite(ctx, request, format, reading);
-  if (!isSent) return sendEntries(ctx, reading, attempt + 1);
+  if (isSent) return;
+  // The new attempt may wait for a majority or for a seq, and must not hold the dropped chunk's place meanwhile.
+  reading.reads.of(ctx).release();
+  return sendEntries(ctx, reading, attempt + 1);
 }
 
 /** Resolves with false when the log has changed under the read, which must then start again. */

@@ -61,7 +61,7 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): Reads
     '/messages',
     readsQuery((ctx) => sendEntries(ctx, reading)),
   );
-  // A request for one entry is refused neither by MAX_READERS nor by MAX_READ_BYTES.
+  // A request for one entry is not refused by MAX_READERS.
   router.get(
     '/messages/:seq',
     readsQuery((ctx) => sendEntry(ctx, reading, seqParameter(ctx.params.seq))),

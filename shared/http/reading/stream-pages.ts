@@ -88,7 +88,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
     const needsNewerCommit = at === null && isOvertaken(position, reader);
     return needsNewerCommit ? null : readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
   };
-  // `hold` charges the response to the node's memory limit for reads. If there is no room, it drops the pages
+  // `hold` charges the response to the node's memory limit for reads. If there is no place, it drops the pages
   // and reads them again later.
   const pages = await read.hold(
     () => read.step(work, (each) => each?.readBytes ?? 0),

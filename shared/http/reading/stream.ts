@@ -2,8 +2,8 @@
  * Builds the body of a finite read, as a JSON array or as NDJSON. The entries are sent in chunks and are not
  * parsed, so a response can be as long as the log.
  *
- * The next chunk is read when the client has taken the previous one. A slow client thus holds two chunks of
- * memory, which limits/reads.ts bounds, and a client that has left holds none.
+ * The next chunk is read when the client has taken the previous one. A slow client thus holds one chunk of
+ * memory, which limits/held-bytes.ts bounds, and a client that has left holds none.
  */
 
 import { Readable } from 'node:stream';
@@ -96,6 +96,7 @@ function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
   let rest = scan;
   const next = async (): Promise<Buffer | null> => {
     if (rest.limit === 0) return null;
+    await parts.read.untilTaken();
     const chunk = await nextChunk(rest, parts, NOTHING);
     if (!isIntact()) throw new Error(`entry ${to} was truncated while the entries up to it were sent`);
     if (chunk.bytes.length === 0) {
@@ -105,14 +106,16 @@ function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
     return chunk.bytes;
   };
   return new Readable({
-    // The stream buffers one chunk, however small. The read is charged for that chunk and for the chunk in
-    // the socket.
+    // The stream asks for a chunk only when it has passed the previous one on, however small that was.
     highWaterMark: 1,
     read() {
-      next().then(
-        (bytes) => this.push(bytes),
-        (error: Error) => this.destroy(error),
-      );
+      // The stream calls this just before it writes the first chunk, which `next` has to wait for.
+      Promise.resolve()
+        .then(next)
+        .then(
+          (bytes) => this.push(bytes),
+          (error: Error) => this.destroy(error),
+        );
     },
   });
 }

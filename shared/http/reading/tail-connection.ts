@@ -30,7 +30,7 @@
 import type { ServerResponse } from 'node:http';
 import type { ResetReason, ResumePoint, ResumeVerdict } from '#protocol/resume-token';
 import { onClose } from '../on-close';
-import { PROBLEM_KINDS, type Problem } from '../problem';
+import type { Problem } from '../problem';
 import { type EventChunk, errorEvent, type Reset } from './events';
 import type { EntryFilter } from './filters/filter';
 import { type Progress, ProgressReports } from './filters/progress';
@@ -70,8 +70,6 @@ export interface TailQuery {
   readonly early?: { readonly below: number; readonly ms: number } | null;
   /** The log that the client has named, or null for the log of this node's master. */
   readonly log: string | null;
-  /** Called before the client is cut off because it has taken nothing for `stalledMs`. */
-  readonly onStalled?: () => void;
 }
 
 /** A tail's request for its next chunk. */
@@ -85,7 +83,6 @@ export interface Wanted {
 /** The limits of a tail, and the functions of `EntryTails` through which it reads the log. */
 interface TailParts {
   readonly read: Read;
-  readonly stalledMs: number;
   /** The time for which a reset is delayed if the client has resumed with a plain seq. See `mayReset`. */
   readonly seqGraceMs: number;
   /** Returns the seq of the last entry in the query's stream, or in the log if the query names no stream. */
@@ -123,8 +120,7 @@ export class Tail {
   /** True while `send` runs, or while the tail waits for the response to drain. */
   private isBusy = false;
   private isOver = false;
-  /** The timer that cuts off a slow client. It is set only while the tail waits for the response to drain. */
-  private stallTimer: NodeJS.Timeout | null = null;
+  private awaitsDrain = false;
   /** The timer for `seqGraceMs`. It is null until `mayReset` starts it, and `over` once it has fired. */
   private grace: NodeJS.Timeout | 'over' | null = null;
 
@@ -199,21 +195,22 @@ export class Tail {
   close(): void {
     this.isOver = true;
     this.progress?.close();
-    if (this.stallTimer !== null) clearTimeout(this.stallTimer);
     if (this.grace !== null && this.grace !== 'over') clearTimeout(this.grace);
   }
 
   /** Sends chunks until there is nothing left to send, or until the response's buffer is full. */
   private async send(): Promise<void> {
     while (!this.isOver && !this.response.writableNeedDrain) {
-      // The response's buffer is not full, so the earlier chunks stop counting against the memory limit.
-      this.parts.read.release();
+      // The response's buffer is not full, so the last chunk stops counting against the memory limit.
+      this.parts.read.recordTaken();
       const scan = this.nextScan();
       if (scan === null || !(await this.sendFrom(scan))) break;
     }
-    this.isBusy = this.response.writableNeedDrain && !this.isOver;
-    if (this.isBusy) this.stallTimer = setTimeout(() => this.cutOffStalled(), this.parts.stalledMs);
-    else if (this.left === 0 && !this.isOver) {
+    this.awaitsDrain = this.response.writableNeedDrain && !this.isOver;
+    this.isBusy = this.awaitsDrain;
+    if (this.awaitsDrain || this.isOver) return;
+    this.parts.read.release();
+    if (this.left === 0) {
       this.close();
       this.response.end();
     }
@@ -230,7 +227,6 @@ export class Tail {
     const to = this.parts.endOf(this.query);
     if (this.left === 0) return null;
     if (to >= this.next) return { stream, from: this.next, to, limit: to - this.next + 1, order: 'asc' };
-    this.parts.read.hasCaughtUp = true;
     this.reportEnd();
     return null;
   }
@@ -286,11 +282,6 @@ export class Tail {
     if (progress) this.response.write(this.parts.progressText(progress));
   }
 
-  private cutOffStalled(): void {
-    this.query.onStalled?.();
-    this.cutOff(tooSlow(this.parts.stalledMs));
-  }
-
   /** Tries to decide where a resuming client continues. Returns false if the tail has to wait. */
   private tryResume(): boolean {
     if (this.resume === null) return true;
@@ -340,14 +331,8 @@ export class Tail {
    * running, and a second `send` would then repeat entries.
    */
   private drained(): void {
-    if (this.stallTimer === null) return;
-    clearTimeout(this.stallTimer);
-    this.stallTimer = null;
+    if (!this.awaitsDrain) return;
+    this.awaitsDrain = false;
     if (!this.isOver) this.run();
   }
-}
-
-function tooSlow(stalledMs: number): Problem {
-  const detail = `the client read nothing for ${stalledMs} ms; resume with Last-Event-ID`;
-  return { kind: PROBLEM_KINDS.slowReader, detail };
 }

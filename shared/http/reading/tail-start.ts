@@ -3,7 +3,6 @@ import type { Context } from 'koa';
 import { parseResumePoint, type ResumePoint, tokenAt, tokenText } from '#protocol/resume-token';
 import { setCommonHeaders } from '../app';
 import { invalidRequest, ProblemError, sendProblem } from '../problem';
-import { reportStalledReader } from '../stalled-reader';
 import { filterOf } from './filters/filter';
 import { setPosition } from './headers';
 import type { ReadingQuery } from './query';
@@ -68,7 +67,7 @@ function follow(
   ctx.respond = false;
   ctx.res.flushHeaders();
   if (ctx.method === 'HEAD') ctx.res.end();
-  else tails.follow(ctx.res, { ...query, filter: filterOf(query), resume, onStalled: () => reportStalledReader(ctx) });
+  else tails.follow(ctx, { ...query, filter: filterOf(query), resume });
 }
 
 /**

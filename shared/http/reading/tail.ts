@@ -9,13 +9,14 @@
  * once. Filtered tails share a *slice* instead: a chunk of decoded entries, from which each takes its
  * matches.
  */
-import type { ServerResponse } from 'node:http';
+import type { Context } from 'koa';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { entryWithoutHeadersOf } from '#protocol/record';
 import { judge, judgeSeq, type ResumePoint, type ResumeVerdict } from '#protocol/resume-token';
 import { overloaded } from '../concurrency-limit';
 import { onClose } from '../on-close';
 import { PROBLEM_KINDS, type Problem } from '../problem';
+import { cutOffStalled } from '../stalled-reader';
 import {
   COMMENT,
   type EventChunk,
@@ -111,7 +112,8 @@ export class EntryTails {
    * Sends entries until the client leaves, is cut off or has reached its limit, and then ends the response.
    * The caller must already have sent the headers.
    */
-  follow(response: ServerResponse, query: TailQuery): void {
+  follow(ctx: Context, query: TailQuery): void {
+    const response = ctx.res;
     const { stalledMs = CLIENT_LIMITS.stalledMs, seqGraceMs = CLIENT_LIMITS.seqGraceMs } = this.options;
     // `moved` does not track the head while there are no tails, so `this.head` may be out of date.
     this.noticeTruncation();
@@ -122,10 +124,11 @@ export class EntryTails {
     // tail keeps its start, and `Tail` checks whether a trim has removed entries that it wants.
     const from = stream === null && !query.filter ? Math.max(query.from, firstOf()) : query.from;
     const log = { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge };
-    const read = this.options.reads.open(response);
-    const parts = { stalledMs, seqGraceMs, read, ...log, resetText, progressText };
+    const read = this.options.reads.open(ctx);
+    const parts = { seqGraceMs, read, ...log, resetText, progressText };
     const tail = new Tail(response, { ...query, from }, parts);
     this.tails.add(tail);
+    cutOffStalled(ctx, stalledMs, () => tail.cutOff(tooSlow(stalledMs)));
     this.keepAlive ??= setInterval(() => this.keepAllAlive(), this.options.keepAliveMs ?? KEEP_ALIVE_MS);
     this.keepAlive.unref();
     this.staleCheck ??= setInterval(() => this.reportStaleness(), STALE_CHECK_MS).unref();
@@ -178,7 +181,7 @@ export class EntryTails {
     const work = async (): Promise<ChargedChunk> =>
       truncations === this.truncations ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
     // `step` waits for a turn in the node's read queue. `hold` charges the chunk to the memory budget. If the
-    // chunk does not fit, `hold` waits for room and runs the step again.
+    // chunk does not fit, `hold` waits for a place and runs the step again.
     const { chunk } = await read.hold(
       () => read.step(work, ({ readBytes }) => readBytes),
       ({ charge }) => charge,
@@ -297,6 +300,11 @@ export class EntryTails {
 /** Returns whether the client has asked for a specific log with `?log=`, rather than for the master's log. */
 function namesLog({ query }: Tail): boolean {
   return query.log !== null;
+}
+
+function tooSlow(stalledMs: number): Problem {
+  const detail = `the client read nothing for ${stalledMs} ms; resume with Last-Event-ID`;
+  return { kind: PROBLEM_KINDS.slowReader, detail };
 }
 
 function chargedChunk(chunk: EventChunk, readBytes: number): ChargedChunk {

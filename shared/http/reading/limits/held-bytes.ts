@@ -1,25 +1,22 @@
 /**
- * Counts the bytes of the chunks that were read for clients and that the clients have not taken yet. When
- * slow clients hold too much memory, a large chunk has to wait for *room*. `Read` in reads.ts does the
- * waiting.
+ * Bounds the memory of the large chunks that clients have not taken yet. Each such chunk needs a *place* in
+ * one of two pools, which have `MAX_READ_BYTES` each:
+ *
+ * - A place in the *safe* pool is never taken away, so slow readers get through their entries.
+ * - The *trial* pool is closed to readers that are known to be slow, so they keep no fast reader waiting. A
+ *   new reader may turn out to be slow too. If another reader needs its place, it is disconnected.
+ *
+ * Readers without a place wait in two queues: the slow ones, and the others. holder.ts tells them apart.
  */
-import { SMALL_CHUNK_BYTES } from './chunks';
 
+/** After this wait, a reader that is not known to be slow takes the place of the oldest chunk on trial. */
+const PATIENCE_MS = 2_000;
 /**
- * A chunk up to this size never waits for room. The size is twice that of a small chunk, because a chunk
- * exceeds its nominal size by its last entry and by the framing of events.
+ * A chunk on trial is sent for at least this long. That gives a fast link time for an entry of 1 MB, and it
+ * limits the work that a crowd of reconnecting readers causes.
  */
-const EXEMPT_BYTES = 2 * SMALL_CHUNK_BYTES;
-/**
- * Large chunks wait once the held bytes reach this multiple of `MAX_READ_BYTES`. New reads are refused from
- * `MAX_READ_BYTES` on, so the margin above 1 lets the reads that have begun continue.
- */
-const ROOM_FACTOR = 1.25;
-/**
- * The multiple for a tail that has reached the end of the log at least once. It is higher, so that tails
- * which never get through their backlog do not block such a tail.
- */
-const CAUGHT_UP_ROOM_FACTOR = 1.5;
+const TRIAL_MS_MIN = 200;
+const CHECK_MS = 50;
 
 /**
  * The memory of one chunk, which counts once however many readers share the chunk. The holders are counted
@@ -28,50 +25,140 @@ const CAUGHT_UP_ROOM_FACTOR = 1.5;
  */
 export class Charge {
   holders = 0;
+  /** The pool in which the chunk has its place, or null while nobody holds it. */
+  pool: Pool | null = null;
 
   constructor(readonly bytes: number) {}
 }
 
-export class HeldBytes {
+export class Pool {
   bytes = 0;
-  /** The callbacks of the chunks that wait for room, oldest first. */
-  private readonly waiting = new Set<() => void>();
 
-  constructor(private readonly readBytesMax: number) {}
+  constructor(readonly bytesMax: number) {}
+
+  /** An empty pool takes a chunk of any size. */
+  fits(bytes: number): boolean {
+    return this.bytes === 0 || this.bytes + bytes <= this.bytesMax;
+  }
+}
+
+/** A reader that waits for a place. */
+interface Waiter {
+  readonly bytes: number;
+  readonly sinceMs: number;
+  /** Must call `hold` at once, or all waiters would be given the same place. */
+  readonly onPlace: (pool: Pool) => void;
+}
+
+/** A reader whose chunk is on its way to the client. */
+export interface Sender {
+  /** Disconnects the client, and calls `release` before it returns. */
+  displace(): void;
+}
+
+export class HeldBytes {
+  private readonly safe: Pool;
+  private readonly trial: Pool;
+  private readonly slowWaiters = new Set<Waiter>();
+  private readonly otherWaiters = new Set<Waiter>();
+  /** The senders in the trial pool, oldest first, each with the time at which it began its chunk. */
+  private readonly onTrial = new Map<Sender, number>();
+  /** Whether the next safe place goes to a slow reader, if both queues have waiters. */
+  private isSlowNext = false;
+  private isCheckDue = false;
+
+  constructor(readBytesMax: number) {
+    this.safe = new Pool(readBytesMax);
+    this.trial = new Pool(readBytesMax);
+  }
+
+  get bytes(): number {
+    return this.safe.bytes + this.trial.bytes;
+  }
+
+  get waitingCount(): number {
+    return this.slowWaiters.size + this.otherWaiters.size;
+  }
 
   /**
-   * Whether the chunk may be held without a wait. Only the bytes that are held already are compared with the
-   * limit, so one chunk can take the total past it. A chunk that another reader holds always fits, because it
-   * takes no more memory.
-   * @param hasCaughtUp whether the reader is a tail that has reached the end of the log at least once
+   * Returns the pool in which the chunk may be held now, or null if its reader has to wait.
+   * @param place the reader's unused place, which the chunk would replace. The chunk may be larger, so a pool
+   * can exceed its size by one chunk.
    */
-  fits({ bytes, holders }: Charge, hasCaughtUp: boolean): boolean {
-    const bytesMax = this.readBytesMax * (hasCaughtUp ? CAUGHT_UP_ROOM_FACTOR : ROOM_FACTOR);
-    return this.bytes < bytesMax || bytes <= EXEMPT_BYTES || holders > 0;
+  poolFor(charge: Charge, place: Charge | null, isSlow: boolean): Pool | null {
+    if (charge.pool !== null) return charge.pool;
+    if (place?.pool && place.pool.bytes - place.bytes < place.pool.bytesMax) return place.pool;
+    if (this.waitingCount === 0 && this.safe.fits(charge.bytes)) return this.safe;
+    return !isSlow && this.otherWaiters.size === 0 && this.trial.fits(charge.bytes) ? this.trial : null;
   }
 
-  hold(charge: Charge): void {
-    if (charge.holders === 0) this.bytes += charge.bytes;
+  /** @param sender is omitted for a place that is unused, which nobody can take away */
+  hold(charge: Charge, pool: Pool, sender?: Sender): void {
+    if (charge.holders === 0) pool.bytes += charge.bytes;
     charge.holders += 1;
+    charge.pool = pool;
+    if (sender !== undefined && pool === this.trial) this.onTrial.set(sender, performance.now());
   }
 
-  release(charge: Charge): void {
+  release(charge: Charge, sender?: Sender): void {
+    if (sender !== undefined) this.onTrial.delete(sender);
     charge.holders -= 1;
-    if (charge.holders === 0) this.bytes -= charge.bytes;
-    for (const onRoom of this.waiting) {
-      if (this.bytes >= this.readBytesMax * ROOM_FACTOR) return;
-      this.waiting.delete(onRoom);
-      onRoom();
-    }
+    if (charge.holders > 0 || charge.pool === null) return;
+    charge.pool.bytes -= charge.bytes;
+    charge.pool = null;
+    this.placeWaiters();
   }
 
   /**
-   * Calls `onRoom` when there is room for a chunk that does not fit now. `onRoom` must call `hold` at once,
-   * or all waiting chunks would be given the same room.
+   * Calls `onPlace` when there is a place of this size, and never before this call has returned.
    * @returns the function that cancels the wait
    */
-  enqueue(onRoom: () => void): () => void {
-    this.waiting.add(onRoom);
-    return () => void this.waiting.delete(onRoom);
+  enqueue(bytes: number, isSlow: boolean, onPlace: Waiter['onPlace']): () => void {
+    const queue = isSlow ? this.slowWaiters : this.otherWaiters;
+    const waiter = { bytes, sinceMs: performance.now(), onPlace };
+    queue.add(waiter);
+    this.checkSoon();
+    return () => void queue.delete(waiter);
   }
+
+  private placeWaiters(): void {
+    // The queues take turns at the safe pool. Otherwise the readers that are known to be slow could keep a
+    // slow newcomer on trial for good, or a stream of newcomers could starve them.
+    for (;;) {
+      const isSlow = this.otherWaiters.size === 0 || (this.isSlowNext && this.slowWaiters.size > 0);
+      if (!placeFirst(isSlow ? this.slowWaiters : this.otherWaiters, this.safe)) break;
+      this.isSlowNext = !isSlow;
+    }
+    while (placeFirst(this.otherWaiters, this.trial));
+  }
+
+  /** Repeats a check while readers wait. It also serves those who stood behind a waiter that has left. */
+  private checkSoon(): void {
+    if (this.isCheckDue) return;
+    this.isCheckDue = true;
+    setTimeout(() => {
+      this.isCheckDue = false;
+      this.placeWaiters();
+      this.displaceOverdue();
+      if (this.waitingCount > 0) this.checkSoon();
+    }, CHECK_MS).unref();
+  }
+
+  private displaceOverdue(): void {
+    const nowMs = performance.now();
+    for (const [sender, sinceMs] of this.onTrial) {
+      const [first] = this.otherWaiters;
+      if (first === undefined || nowMs - first.sinceMs < PATIENCE_MS || nowMs - sinceMs < TRIAL_MS_MIN) return;
+      sender.displace();
+    }
+  }
+}
+
+/** Gives the first waiter a place in the pool. Returns false if there is no waiter, or no place for it. */
+function placeFirst(queue: Set<Waiter>, pool: Pool): boolean {
+  const [first] = queue;
+  if (first === undefined || !pool.fits(first.bytes)) return false;
+  queue.delete(first);
+  first.onPlace(pool);
+  return true;
 }

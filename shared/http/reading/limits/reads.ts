@@ -7,15 +7,17 @@
  * it begins, and again after every `stepsPerTicket` steps.
  *
  * Appends, their receipts, replication and retention bypass these limits, and so never wait in that queue. A
- * client that takes nothing for `stalledMs` is cut off elsewhere: by the HTTP app, or by its `Tail`.
+ * client that takes nothing for `stalledMs` is cut off by stalled-reader.ts.
  */
 import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
-import { ConcurrencyLimit, overloaded } from '#http/concurrency-limit';
+import { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
+import { reportCutOff } from '#http/stalled-reader';
 import { CHUNK_BYTES, SMALL_CHUNK_BYTES } from './chunks';
-import { Charge, HeldBytes } from './held-bytes';
+import { type Charge, HeldBytes } from './held-bytes';
+import { Holder } from './holder';
 import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
@@ -37,36 +39,35 @@ interface ReadLimits {
 
 /**
  * Creates the limits of a node: one set for `finite` responses, and one (`following`) for tails and backups.
- * A consumer's next event thus does not queue behind a burst of queries, and slow tails cause no 503 for
- * queries.
+ * A consumer's next event thus does not queue behind a burst of queries. The two sets share the memory.
  */
 export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
+  const held = new HeldBytes(limits.readBytesMax);
   const readsOf = (stepsPerTicket: number): Reads =>
-    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, disk), arrivals);
+    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, disk), held, arrivals);
   return { finite: readsOf(FINITE_STEPS_PER_TICKET), following: readsOf(1) };
 }
 
 /** The limits that all reads of one kind, finite or following, share. */
 export class Reads {
-  readonly held: HeldBytes;
   readonly concurrency: ConcurrencyLimit;
 
   constructor(
     readonly limits: ReadLimits,
     readonly stepsPerTicket: number,
     readonly queue: StepQueue,
+    readonly held: HeldBytes,
     private readonly arrivals: { count: number },
   ) {
-    this.held = new HeldBytes(limits.readBytesMax);
     this.concurrency = new ConcurrencyLimit(limits.readersMax, 'reads are being sent');
   }
 
-  open(response: ServerResponse): Read {
+  open(ctx: Context): Read {
     // A socket on which nothing has been written is a new connection. The queues count such arrivals, and
     // slow their steps during a burst so that Node can accept the other connections (`StepQueue.refillSoon`).
-    if (response.req.socket.bytesWritten === 0) this.arrivals.count += 1;
-    return new Read(response, this);
+    if (ctx.req.socket.bytesWritten === 0) this.arrivals.count += 1;
+    return new Read(ctx, this);
   }
 
   /**
@@ -74,7 +75,7 @@ export class Reads {
    * has changed meanwhile, and then keeps its ticket.
    */
   of(ctx: Context): Read {
-    ctx.state.read ??= this.open(ctx.res);
+    ctx.state.read ??= this.open(ctx);
     return ctx.state.read as Read;
   }
 }
@@ -84,37 +85,34 @@ export class Reads {
  * everything when the response closes.
  */
 export class Read {
-  /**
-   * A tail sets this when it first reaches the end of the log. Its chunks then have a higher memory limit, so
-   * that tails which never get through their backlog do not block it.
-   */
-  hasCaughtUp = false;
+  private readonly response: ServerResponse;
+  private readonly holder: Holder;
   private ticket: number;
   /** The number of steps that have used the current ticket. */
   private steps = 0;
   /** The number of `MAX_READERS` slots that `admit` has taken. */
   private slots = 0;
-  /**
-   * A *charge* counts the bytes of one chunk as held for a client. These are the charges of the chunk that is
-   * being sent and of the chunk that was read ahead, in that order.
-   */
-  private readonly charges: Charge[] = [];
   /** Rejects the current wait. It is null while the read does not wait. */
   private cancel: (() => void) | null = null;
 
   constructor(
-    private readonly response: ServerResponse,
+    ctx: Context,
     private readonly reads: Reads,
   ) {
+    this.response = ctx.res;
+    this.holder = new Holder(reads.held, () => {
+      reportCutOff(ctx, 'memory');
+      ctx.res.destroy();
+    });
     this.ticket = reads.queue.drawTicket();
-    onClose(response, () => {
+    onClose(this.response, () => {
       this.cancel?.();
       this.release();
       reads.concurrency.give(this.slots);
     });
   }
 
-  /** Whether the read waits for its turn, for room or for its client, rather than for the disk. */
+  /** Whether the read waits for its turn, for a place or for its client, rather than for the disk. */
   get isWaiting(): boolean {
     return this.cancel !== null;
   }
@@ -129,17 +127,14 @@ export class Read {
 
   /**
    * Takes `count` of the `MAX_READERS` slots, unless the read has been admitted already. Throws a
-   * `ProblemError` (503 `overloaded`) if no slot is free, or if slow readers hold `MAX_READ_BYTES`.
+   * `ProblemError` (503 `overloaded`) if no slot is free.
    * @param count `GET /stream-pages` takes one slot for each of its streams, because it reads them
    * concurrently
    */
   admit(count = 1): void {
-    const { held, concurrency, limits } = this.reads;
     this.checkWanted();
     if (this.slots > 0) return;
-    if (held.bytes >= limits.readBytesMax)
-      throw new ProblemError(overloaded(`${held.bytes} bytes wait for slow readers`));
-    concurrency.take(count);
+    this.reads.concurrency.take(count);
     this.slots = count;
   }
 
@@ -152,7 +147,8 @@ export class Read {
   async step<Result>(work: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
     const { queue, stepsPerTicket } = this.reads;
     this.checkWanted();
-    if (this.steps === stepsPerTicket) {
+    // A read with an unused place keeps its ticket, because other readers wait for that place.
+    if (this.steps >= stepsPerTicket && !this.holder.hasPlace) {
       this.ticket = queue.drawTicket();
       this.steps = 0;
     }
@@ -169,32 +165,37 @@ export class Read {
   }
 
   /**
-   * Produces the next chunk of the response, and charges its memory to this read. The size of a chunk is
-   * known only after it is produced. If there is no room for it, the chunk is dropped, and `produce` is
-   * called again when there is room. The log may have changed before either call. Rejects with a
-   * `ProblemError` if the client leaves.
+   * Produces the next chunk of the response, and charges its memory to this read. The client must have taken
+   * the previous chunk. The size of a chunk is known only after it is produced. If there is no place for it,
+   * the chunk is dropped, and `produce` is called again when there is one. The log may have changed before
+   * either call. Rejects with a `ProblemError` if the client leaves.
    */
   hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
     // The response to a pipelined request has no socket until the earlier response has ended. It must not
-    // take room that the earlier response needs.
+    // take a place that the earlier response needs.
     if (this.response.socket === null) return this.waitFor('socket').then(() => this.hold(produce, chargeOf));
-    // The newest chunk stays charged, because it may still be waiting for the client.
-    this.release(1);
+    this.recordTaken();
     return produce().then((result) => {
       this.checkWanted();
       const charge = chargeOf(result);
-      if (!this.reads.held.fits(charge, this.hasCaughtUp)) return this.holdLater(charge.bytes, produce, chargeOf);
-      this.keep(charge);
-      return result;
+      return this.holder.tryHold(charge) ? result : this.holdLater(charge.bytes, produce, chargeOf);
     });
   }
 
-  /**
-   * Releases the charges of the chunks that the client has taken, or of all chunks if the client has left.
-   * @param kept the number of newest chunks that stay charged
-   */
-  release(kept = 0): void {
-    while (this.charges.length > kept) this.reads.held.release(this.charges.shift() as Charge);
+  /** Resolves once the client has taken what was written to the response. */
+  async untilTaken(): Promise<void> {
+    if (this.response.writableNeedDrain) await this.waitFor('drain');
+    this.recordTaken();
+  }
+
+  /** Records that the client has taken the last chunk. The read may keep its place for the next one. */
+  recordTaken(): void {
+    this.holder.recordTaken();
+  }
+
+  /** Gives up the read's memory, because no chunk is on its way or about to follow. */
+  release(): void {
+    this.holder.release();
   }
 
   /**
@@ -210,39 +211,14 @@ export class Read {
     return performance.now() >= deadlineMs && (!queue.hasWaiters || this.steps >= stepsPerTicket / 2);
   }
 
-  /** Waits for room for a chunk of this size, and then produces the chunk again. */
+  /** This is a separate method, so that no closure keeps the dropped chunk in memory during the wait. */
   private async holdLater<Result>(
     bytes: number,
     produce: () => Promise<Result>,
     chargeOf: (result: Result) => Charge,
   ): Promise<Result> {
-    // The read gives up its chunks before it waits. Readers that kept a chunk while waiting for room could
-    // deadlock.
-    if (this.response.writableNeedDrain) await this.waitFor('drain');
-    this.release();
-    await this.reserve(new Charge(bytes));
-    const result = await produce();
-    this.checkWanted();
-    // The chunk replaces its reservation, whatever its size is now.
-    this.keep(chargeOf(result));
-    this.release(1);
-    return result;
-  }
-
-  private async reserve(reservation: Charge): Promise<void> {
-    const { held } = this.reads;
-    if (held.fits(reservation, this.hasCaughtUp)) return this.keep(reservation);
-    await this.wait<void>((wake) =>
-      held.enqueue(() => {
-        this.keep(reservation);
-        wake();
-      }),
-    );
-  }
-
-  private keep(charge: Charge): void {
-    this.reads.held.hold(charge);
-    this.charges.push(charge);
+    await this.wait<void>((wake) => this.holder.enqueue(bytes, wake));
+    return this.hold(produce, chargeOf);
   }
 
   private async waitFor(event: 'socket' | 'drain'): Promise<unknown> {

@@ -7,7 +7,7 @@
  *
  * Lists share the node's limits on readers (../limits/reads.ts). `read.admit` takes a reader's slot, or
  * throws 503. `read.hold` calls `produce`, and counts the result's size (its `Charge`) against the memory for
- * reads. If the result does not fit, `hold` discards it, and calls `produce` again when there is room.
+ * reads. If the result does not fit, `hold` discards it, and calls `produce` again when it has a place.
  */
 
 import { Readable } from 'node:stream';
@@ -178,8 +178,10 @@ async function sendConsumers(
     for (const { input } of list) permitRead(ctx, { stream: input?.stream ?? null, prefix: prefixesOf(input ?? {}) });
   // Once a trim has passed the list's commit, the index cannot tell the streams' versions at that commit. The
   // list of the last attempt is sent even so.
-  if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)
+  if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX) {
+    read.release();
     return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
+  }
   const lastUnsearchedSeq = position.first + unsearchedCount - 1;
   if (unsearchedCount > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(lastUnsearchedSeq) });
   // The node keeps a limited number of consumers' names. `omittedTo` is the seq of the last entry whose name

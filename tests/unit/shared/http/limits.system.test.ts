@@ -70,7 +70,14 @@ describe('a reader that takes nothing', () => {
     await serve({ stalledMs: 50 });
     fillLog();
     const { localPort: port } = await askAndStall('/messages', accept);
-    const line = { event: 'http.reader-cut-off', level: 40, address: '127.0.0.1', port, path: '/messages' };
+    const line = {
+      event: 'http.reader-cut-off',
+      level: 40,
+      cause: 'stalled',
+      address: '127.0.0.1',
+      port,
+      path: '/messages',
+    };
     await eventually('it is logged', () => expect(log.lines).toContainEqual(expect.objectContaining(line)));
   });
 
@@ -94,25 +101,6 @@ describe('a reader that takes nothing', () => {
     const wait = 'GET /messages?minSeq=9&timeoutMs=400 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
     socket.write(`GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n${wait}`);
     expect(await readToEnd(socket)).toMatch(/ 200 .* 504 /s);
-  });
-
-  it('counts by the bytes that wait for it, and the next reads get smaller chunks, then none', async () => {
-    await serve({ readBytesMax: 2 ** 20 });
-    fillLog();
-    const stalled: Socket[] = [];
-    const statuses: number[] = [];
-    for (let readers = 0; readers < 100 && statuses.at(-1) !== 503; readers += 1) {
-      const { readsBegun } = master.reader;
-      stalled.push(await askAndStall());
-      await untilRead(readsBegun + 1);
-      statuses.push((await service.ask({ path: '/messages?limit=1' })).status);
-    }
-    expect(statuses.at(-1)).toBe(503);
-    expect(stalled.length).toBeGreaterThan(3);
-    for (const socket of stalled) socket.destroy();
-    await eventually('a slot is free again', async () =>
-      expect((await service.ask({ path: '/messages?limit=1' })).status).toBe(200),
-    );
   });
 });
 

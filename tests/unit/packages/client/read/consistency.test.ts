@@ -1,4 +1,6 @@
-/** The consistency that each read asks for, and how a read ends that no master confirms, in simulated time. */
+/**
+ * The consistency that each read asks for, and how a read ends that no master confirms, in simulated time.
+ */
 import { withoutAdvice } from '#client/read/consistency';
 import { all } from '#tests/support/client/target';
 import { connect, delayed, down, endWithin, never, refusal } from '../transport/scripted-nodes';

@@ -4,6 +4,7 @@ import Router from '@koa/router';
 import { createHttpApp } from '#http/app';
 import { addReadingRoutes } from '#http/reading/routes';
 import type { EntryTailsOptions } from '#http/reading/tail';
+import { eventually } from '#tests/support/eventually';
 import { FakeLogReader } from '#tests/support/fakes/log-reader';
 import { HttpService, LogLines } from '#tests/support/http/http-service';
 
@@ -46,10 +47,12 @@ class Events {
 describe('following the log as events', () => {
   let log: FakeLogReader;
   let service: HttpService;
+  let logged: LogLines;
   const options: { -readonly [Name in keyof EntryTailsOptions]?: EntryTailsOptions[Name] } = {};
 
   beforeEach(async () => {
     log = reader();
+    logged = new LogLines();
     for (const name of ['keepAliveMs', 'stalledMs', 'seqGraceMs', 'readersMax'] as const) delete options[name];
   });
   afterEach(() => service.stop());
@@ -58,7 +61,7 @@ describe('following the log as events', () => {
     service = await HttpService.start(({ stopping }) => {
       const router = new Router();
       addReadingRoutes(router, { reader: log, stopping, ...options });
-      return createHttpApp({ logger: new LogLines().logger, router, stopping });
+      return createHttpApp({ logger: logged.logger, router, stopping });
     });
   };
 
@@ -187,6 +190,9 @@ describe('following the log as events', () => {
       for (let turn = 0; turn < 200; turn += 1) await new Promise(setImmediate);
     }
     expect(log.readsBegun).toBeLessThan(100);
+    await eventually('it is cut off', () =>
+      expect(logged.lines.map(({ event }) => event)).toContain('http.reader-cut-off'),
+    );
     socket.resume();
     await events.until((text) => text.includes('event: error\ndata: {"type":"/problems/slow-reader"'));
     await events.until((text) => text.endsWith('0\r\n\r\n'));

@@ -99,19 +99,19 @@ function closeQueues() {
   };
 }
 
-/** Stands for slow readers of the kind that next holds a chunk. They take its room at a `readBytesMax` of 1 MiB. */
-function takeAllRoom() {
-  const charge = new Charge(1.25 * MIB);
-  let pool = null;
-  const fits = jest.spyOn(HeldBytes.prototype, 'fits').mockImplementation(function (...args) {
-    fits.mockRestore();
-    pool = this;
-    this.hold(charge);
-    return this.fits(...args);
+/** Stands for readers whose places nobody can take. They fill both pools, once a reader asks for a place. */
+function takeAllPlaces() {
+  const charges = [new Charge(MIB), new Charge(MIB)];
+  let held = null;
+  const poolFor = jest.spyOn(HeldBytes.prototype, 'poolFor').mockImplementation(function (...args) {
+    poolFor.mockRestore();
+    held = this;
+    for (const charge of charges) this.hold(charge, this.poolFor(charge, null, false));
+    return this.poolFor(...args);
   });
   return {
-    free: () => pool.release(charge),
-    untilAwaited: () => eventually('a reader waits for room', () => expect(pool.waiting.size).toBe(1)),
+    free: () => charges.map((charge) => held.release(charge)),
+    untilAwaited: () => eventually('a reader waits for a place', () => expect(held.waitingCount).toBe(1)),
   };
 }
 
@@ -300,14 +300,14 @@ describe('a reader that waits', () => {
     for (const socket of sockets) expect((await readToEnd(socket)).match(/id-\d/g)).toEqual(ids);
   });
 
-  test('for room is told if a trim has passed the cursor of its list', async () => {
+  test('for a place is told if a trim has passed the cursor of its list', async () => {
     log.append(...Array.from({ length: 1_500 }, (_, at) => `stream-${at}`));
     await serve({ readBytesMax: MIB });
-    const room = takeAllRoom();
+    const places = takeAllPlaces();
     const answer = service.ask({ path: '/streams?at=1500&from=1400&limit=2000' });
-    await room.untilAwaited();
+    await places.untilAwaited();
     log.trim(1_450);
-    room.free();
+    places.free();
     expect((await answer).status).toBe(410);
   });
 
@@ -336,58 +336,70 @@ describe('readers that take nothing', () => {
   /** Each response is far longer than the kernel's buffers. */
   const ENTRIES = 100;
 
-  function watchHeld() {
-    const seen = { bytesMax: 0, pools: new Set() };
-    const { hold } = HeldBytes.prototype;
-    jest.spyOn(HeldBytes.prototype, 'hold').mockImplementation(function (charge) {
-      hold.call(this, charge);
-      seen.pools.add(this);
-      seen.bytesMax = Math.max(seen.bytesMax, this.bytes);
-    });
-    const untilFull = () =>
-      eventually('readers wait for room', () =>
-        expect([...seen.pools].some((pool) => pool.waiting.size > 0)).toBe(true),
-      );
-    return Object.assign(seen, { untilFull });
-  }
-
-  test.each([
-    ['finite responses', (at) => `/messages?from=${at + 1}`, JSON_ARRAY],
-    ['tails', (at) => `/messages?from=${at + 1}&limit=${ENTRIES - 20}&header=h:0`, EVENTS],
-  ])('of %s hold a bounded number of bytes, and are served whole when they do read', async (_, pathOf, accept) => {
+  /** Returns the sockets of a crowd that has filled both pools, and what the node has held meanwhile. */
+  async function stalledCrowd(pathOf, accept) {
     fill(ENTRIES);
     await serve({ readBytesMax: MIB });
-    const held = watchHeld();
-    const queues = closeQueues();
+    const seen = { bytesMax: 0, held: null };
+    const { hold } = HeldBytes.prototype;
+    jest.spyOn(HeldBytes.prototype, 'hold').mockImplementation(function (...args) {
+      hold.apply(this, args);
+      seen.held = this;
+      seen.bytesMax = Math.max(seen.bytesMax, this.bytes);
+    });
     const sockets = await askAtOnce(20, pathOf, accept);
-    await queues.untilWaiting(20);
-    queues.open();
-    await held.untilFull();
-    const [kept, ...others] = sockets.reverse();
-    for (const socket of others) socket.destroy();
-    const seqs = (await readToEnd(kept)).match(/(?<="seq":)\d+/g).map(Number);
-    expect(seqs).toEqual(Array.from({ length: accept === EVENTS ? ENTRIES - 20 : ENTRIES - 19 }, (_, at) => 20 + at));
-    expect(held.bytesMax).toBeLessThan(1.25 * MIB + 2 * LARGE.message.length);
-    await eventually('nothing is held', () => expect([...held.pools].map(({ bytes }) => bytes)).toEqual([0]));
+    for (const socket of sockets) socket.on('error', () => undefined);
+    await eventually('one of them has lost its place', () => expect(cutOffPorts()).not.toEqual([]));
+    return { sockets, seen };
+  }
+
+  const cutOffPorts = () =>
+    lines.filter(({ event, cause }) => event === 'http.reader-cut-off' && cause === 'memory').map(({ port }) => port);
+  const seqsIn = (text) => text.match(/(?<="seq":)\d+/g).map(Number);
+  const seqsFrom = (from) => Array.from({ length: ENTRIES - from + 1 }, (_, at) => from + at);
+
+  describe.each([
+    ['finite responses', (at) => `/messages?from=${at + 1}`, JSON_ARRAY],
+    ['tails', (at) => `/messages?from=${at + 1}&limit=${ENTRIES - at}&header=h:0`, EVENTS],
+  ])('of %s', (_, pathOf, accept) => {
+    test('hold a bounded number of bytes, and those with a safe place are served whole', async () => {
+      const { sockets, seen } = await stalledCrowd(pathOf, accept);
+      await eventually('nobody waits', () => expect(seen.held.waitingCount).toBe(0));
+      const kept = sockets.filter(({ localPort }) => !cutOffPorts().includes(localPort));
+      expect(kept.length).toBeGreaterThanOrEqual(3);
+      for (const socket of kept) expect(seqsIn(await readToEnd(socket))).toEqual(seqsFrom(sockets.indexOf(socket) + 1));
+      // A reader that keeps its place has two charges for a moment.
+      expect(seen.bytesMax).toBeLessThan(2 * MIB + 2 * LARGE.message.length);
+      await eventually('nothing is held', () => expect(seen.held.bytes).toBe(0));
+    });
+
+    test('stop neither a read nor a tail of large entries', async () => {
+      await stalledCrowd(pathOf, accept);
+      const ask = (Accept) => service.ask({ path: `/messages?limit=${ENTRIES}`, headers: { Accept } });
+      for (const { text } of await Promise.all([JSON_ARRAY, EVENTS].map(ask)))
+        expect(seqsIn(text)).toEqual(seqsFrom(1));
+    });
   });
 
-  test('of tails stop no query, no small event, and no tail that has caught up', async () => {
+  test('make no small read wait, and get none refused', async () => {
     fill(2);
-    log.append({ message: 'small' });
+    log.append({ stream: 'b', message: 'small' });
     await serve({ readBytesMax: MIB });
-    const room = takeAllRoom();
-    const [behind] = await askAtOnce(1, () => '/messages?limit=1', EVENTS);
-    await room.untilAwaited();
-    expect((await service.ask({ path: '/messages' })).json()).toHaveLength(3);
-    const [live] = await askAtOnce(1, () => '/messages?from=3&limit=2', EVENTS);
-    let text = '';
-    live.on('data', (chunk) => (text += chunk)).resume();
-    await eventually('the small event has come', () => expect(text).toContain('"small"'));
-    fill(1);
-    await once(live, 'end');
-    expect(text).toContain('"seq":4');
-    room.free();
-    expect(await readToEnd(behind)).toContain('"seq":1');
+    const places = takeAllPlaces();
+    const [large] = await askAtOnce(1, () => '/messages?limit=1');
+    await places.untilAwaited();
+    const paths = [
+      '/messages?stream=b',
+      '/messages/3',
+      '/stream-pages?committed=true&stream=b',
+      '/streams',
+      '/consumers',
+    ];
+    for (const path of paths) expect([path, (await service.ask({ path })).status]).toEqual([path, 200]);
+    const [tail] = await askAtOnce(1, () => '/messages?from=3&limit=1', EVENTS);
+    expect(await readToEnd(tail)).toContain('"small"');
+    places.free();
+    expect(await readToEnd(large)).toContain('"seq":1');
   });
 });
 
@@ -402,7 +414,7 @@ test('tails that share a chunk are charged for it once', async () => {
   expect(enqueue).not.toHaveBeenCalled();
 });
 
-test('pipelined requests take no room from the one before them', async () => {
+test('pipelined requests take no place from the one before them', async () => {
   fill(30);
   await serve({ readBytesMax: MIB });
   const socket = await service.connect();
