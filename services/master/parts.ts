@@ -30,6 +30,7 @@ import { AppendMeter } from './metrics/append-meter';
 import type { MasterPort } from './ports';
 import { MasterLines } from './replication/replication-lines';
 import { AppendRequests } from './requests/append-requests';
+import { InheritedTimestamp } from './requests/inherited-timestamp';
 import { OperatorRequests } from './requests/operator-requests';
 import { PendingRequests } from './requests/pending-requests';
 import { StoreLookups } from './requests/store-lookups';
@@ -92,6 +93,9 @@ function createCore(context: Context, late: Late) {
   const leases = new LeadershipLeases(view);
   reader.watch(() => leases.follow());
   const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
+  // The read starts with the leadership's first write, so that the first append rarely has to wait for it.
+  const inherited = new InheritedTimestamp({ view, store, dispatch, fail: context.fail });
+  reader.watch(() => void inherited.follow());
   const clocks = new VoterClocks();
   // New entries get this node's time, unless its clock lags behind the median of the nodes' clocks. They then
   // get the median. An even number of clocks has two middle ones, and `tie` chooses between them. With
@@ -101,16 +105,18 @@ function createCore(context: Context, late: Late) {
   const timestampNow = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
   const lines = settings.logsReplication ? new MasterLines(view, new ReplicationLog(logger)) : null;
-  return { machine, view, history, lookups, reader, leases, dispatch, clocks, timestampNow, tracing, lines };
+  return { machine, view, history, lookups, reader, leases, dispatch, inherited, clocks, timestampNow, tracing, lines };
 }
 
-function createRequests({ view, lookups, dispatch, tracing, timestampNow }: Core, { settings }: Context, late: Late) {
+function createRequests(core: Core, { settings }: Context, late: Late) {
+  const { view, lookups, inherited, dispatch, tracing, timestampNow } = core;
   const meter = new AppendMeter(settings.defaultWriteConcern);
   const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
     next: () => pending.next(),
     tracing,
     lookups,
+    inherited,
     timestampNow,
     meter,
     dispatch,

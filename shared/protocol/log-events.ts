@@ -27,6 +27,8 @@ export const LOG_EVENTS = {
   'broker.session-up': 'broker session established',
   'broker.unblocked': 'the broker accepts publishes again',
   'broker.unreachable': 'the broker cannot be reached',
+  'clock.behind': 'the clock is behind the last entry: repeating its timestamp',
+  'clock.stepped-back': 'the clock is over an hour behind the last entry: a start at a time can miss entries',
   'configuration.changed': 'configuration changed',
   'disk.lock-watched':
     'the data folder is locked from another host or container: waiting to see whether the lock is stale',

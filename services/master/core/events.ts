@@ -26,7 +26,10 @@ export interface Append {
   readonly request: number;
   /** The entries, of which there is at least one. They are appended atomically, unless `separate` is set. */
   readonly entries: readonly NewEntry[];
-  /** The timestamp for the entries, in ISO 8601 and UTC. */
+  /**
+   * The master's time, in ISO 8601 and UTC. It becomes the `ts` of the entries, unless the last entry's `ts`
+   * is repeated (timestamps.ts).
+   */
   readonly ts: string;
   readonly writeConcern: WriteConcern;
   /** The seq that the log's last entry must have (`AppendParams`). It cannot be combined with `separate`. */
@@ -143,6 +146,8 @@ export type MasterEvent =
   | BeginRead
   | Loaded
   | GiveUp
+  /** The `ts` of the log's last entry. The driver reports it before the first append of each leadership. */
+  | { readonly type: 'lastTimestamp'; readonly ts: string }
   /**
    * A group of records is durable. `checksum` is the store's running CRC-32 at the end of the group.
    * `generation` repeats that of the `store` effect, so that the log can ignore the result of an outdated

@@ -99,6 +99,8 @@ export class MasterMachine {
         return admission.loaded(event, this.admissionStepOf(step));
       case 'giveUp':
         return admission.giveUp(event) ? undefined : raft.step(event, step);
+      case 'lastTimestamp':
+        return state.timestamps.inherit(event.ts);
       case 'busy':
         // The master is *busy* while it handles large HTTP requests, which can block the event loop.
         state.isBusy = event.isBusy;
@@ -293,6 +295,7 @@ export class MasterMachine {
   private tick({ reign, random, syncs = 0 }: EventOf<'tick'>, step: Step): void {
     const { state, raft } = this;
     state.membership.table.tick(step.now, step.out, raft.canSend && !state.broker.blocked);
+    state.timestamps.tick(step.now);
     if (step.now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = step.now + SAVE_COMMIT_MS;
       state.hardState.saveCommit(step);

@@ -21,6 +21,7 @@ import { Readmission } from './members/readmission';
 import { UnlistedNodes } from './members/unlisted-nodes';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { SizeLimit } from './size-limit';
+import { Timestamps } from './timestamps';
 
 export class MasterState {
   readonly self: Voter;
@@ -44,6 +45,7 @@ export class MasterState {
   readonly readmission: Readmission;
   /** Finds the entries that are too large for the broker's messages. */
   readonly sizeLimit = new SizeLimit();
+  readonly timestamps = new Timestamps();
   readonly counters = noCounts();
   /** The client-chosen ids of the entries that are not durable yet, by which a retry is recognised. */
   readonly pendingIds = new PendingIds();

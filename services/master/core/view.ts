@@ -19,6 +19,7 @@ import type { WhatIf } from './members/what-if';
 import type { Quorum } from './quorum';
 import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
+import type { TimeStep } from './timestamps';
 
 /**
  * The state of a master, as clients see it:
@@ -131,6 +132,11 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   get sizeLimit(): SizeLimit {
     return this.state.sizeLimit;
+  }
+
+  /** The step back of `ts` that this node has written recently, or null if there is none. */
+  get timeStep(): TimeStep | null {
+    return this.state.timestamps.recentStep;
   }
 
   /** This node's leadership, or null while the node does not lead. */

@@ -10,8 +10,8 @@ export interface AppendEventsOptions {
   readonly next: () => number;
   readonly dispatch: (event: MasterEvent) => void;
   /**
-   * Returns the timestamp for a new entry, in milliseconds since 1970. It takes the other nodes' clocks into
-   * account, so it can differ from `Date.now()`.
+   * Returns the master's time, in milliseconds since 1970. It takes the other nodes' clocks into account, so
+   * it can differ from `Date.now()`.
    */
   readonly timestampNow: () => number;
 }
@@ -62,8 +62,8 @@ export class AppendEvents {
   }
 
   /**
-   * Returns the timestamp for a new entry. It is cached for a millisecond, because formatting a time costs
-   * more than reading the clock.
+   * Returns the master's time as text. It is cached for a millisecond, because formatting a time costs more
+   * than reading the clock.
    */
   private timestamp(): string {
     const ms = Date.now();

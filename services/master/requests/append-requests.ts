@@ -9,6 +9,7 @@
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
+import type { LogRecord } from '#protocol/record';
 import type { ConcernRequest, Outcome, UnitListener, UnitRun } from '../core/append';
 import type { AppendAnswer, MasterEffect } from '../core/events';
 import type { Situation } from '../core/refusals';
@@ -20,7 +21,9 @@ import type { StoreLookups } from './store-lookups';
 import { Submission, type SubmissionParts } from './submission';
 import { WaitingRequests } from './waiting-requests';
 
-interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionParts, 'tracing' | 'isConfirming'> {
+interface AppendRequestsOptions
+  extends AppendEventsOptions,
+    Pick<SubmissionParts, 'tracing' | 'isConfirming' | 'inherited'> {
   readonly lookups: StoreLookups;
   readonly meter: Pick<AppendMeter, 'ended' | 'left'>;
   /**
@@ -112,9 +115,8 @@ export class AppendRequests {
    * indexes only asks to continue a large append.
    */
   load({ request, indexes }: Extract<MasterEffect, { do: 'load' }>): void {
-    const { dispatch, lookups } = this.options;
     if (indexes.length === 0) this.resume(request);
-    else void lookups.read(indexes).then((records) => dispatch({ type: 'loaded', request, records }));
+    else void this.options.lookups.read(indexes).then((records) => this.reportLoaded(request, records));
   }
 
   /**
@@ -122,7 +124,17 @@ export class AppendRequests {
    * another append in between would invalidate the work that the core has done so far.
    */
   private resume(request: number): void {
-    this.scheduler.runExclusively(oneSlice(() => this.options.dispatch({ type: 'loaded', request, records: [] })));
+    this.scheduler.runExclusively(oneSlice(() => this.reportLoaded(request, [])));
+  }
+
+  /**
+   * Sends the `loaded` event. A leadership may have begun during the pause, and the request may now append
+   * entries. So it waits for the last entry's timestamp, as a new request does.
+   */
+  private reportLoaded(request: number, records: readonly LogRecord[] | null): void {
+    const reading = this.options.inherited.follow();
+    if (reading === null) this.options.dispatch({ type: 'loaded', request, records });
+    else void reading.then(() => this.reportLoaded(request, records));
   }
 
   /**

@@ -18,6 +18,7 @@ import type { Outcome, Refused, RequestOrder, UnitListener, UnitRun } from '../c
 import type { AppendAnswer } from '../core/events';
 import type { MasterTracing } from '../tracing';
 import type { AppendEvents, AppendEventsOptions } from './append-events';
+import type { InheritedTimestamp } from './inherited-timestamp';
 import { costOf, type Scheduler, type Task, TURN_COST_MAX } from './scheduler';
 import type { StoreLookups } from './store-lookups';
 import { GONE, type Wait, type WaitingRequests } from './waiting-requests';
@@ -27,6 +28,7 @@ export interface SubmissionParts extends Pick<AppendEventsOptions, 'next' | 'dis
   readonly waiting: WaitingRequests;
   readonly scheduler: Scheduler;
   readonly lookups: Pick<StoreLookups, 'failure' | 'prefetch'>;
+  readonly inherited: Pick<InheritedTimestamp, 'follow'>;
   /**
    * Returns whether the core has rejected the request, but holds the answer back until a read round
    * completes.
@@ -82,6 +84,8 @@ export class Submission {
     for (;;) {
       const fetching = this.prefetch();
       if (fetching !== null) yield fetching;
+      const { inherited } = this.parts;
+      for (let reading = inherited.follow(); reading !== null; reading = inherited.follow()) yield reading;
       this.submitTurn();
       if (this.order === null || this.left.length === 0) return;
       // `isContinued` marks a later part. The core refuses such a part if it has no record of the first one.

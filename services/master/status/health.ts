@@ -157,11 +157,15 @@ function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: 
 }
 
 function warningsOf(
-  { identity, outline, isStandbyForever, members }: MasterView,
+  { identity, outline, isStandbyForever, members, timeStep }: MasterView,
   settings: MasterSettings,
 ): readonly string[] {
   const warnings = settings.quorumAppend ? [] : [WITHOUT_QUORUM];
   if (isStandbyForever) warnings.push(STANDBY_NEVER_LEADS);
+  if (timeStep !== null)
+    warnings.push(
+      `ts steps back by more than an hour at seq ${timeStep.seq}, from ${timeStep.previousTs} to ${timeStep.ts}, so a start at a time can miss entries: check the clocks, and start by seq to read across that entry`,
+    );
   const hasLog = outline.newestConfiguration().members !== null;
   const logId = identity === null ? '' : logIdOf(identity);
   if (hasLog && settings.logId === 'new')

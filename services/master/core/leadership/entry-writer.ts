@@ -8,6 +8,7 @@ import { entryRecords, type LogRecord } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 import type { Encoded } from '../append';
 import type { Append } from '../events';
+import type { Timestamps } from '../timestamps';
 import type { PendingIds } from './pending-ids';
 
 /** The versions of the entries that have a stream, indexed by each entry's position in the append. */
@@ -16,14 +17,16 @@ export type Versions = readonly (number | undefined)[];
 export class EntryWriter {
   constructor(
     private readonly id: EpochId,
-    private readonly parts: { readonly log: ReplicaLog; readonly pending: PendingIds },
+    private readonly parts: { readonly log: ReplicaLog; readonly pending: PendingIds; readonly timestamps: Timestamps },
   ) {}
 
   /**
    * Returns the records that the entries from `start` up to, but excluding, `end` would get if the append
    * were written now. It changes nothing, so a large append can be encoded in slices over several steps.
    */
-  encode({ entries, ts, separate }: Append, versions: Versions, slice: { start: number; end: number }): LogRecord[] {
+  encode(event: Append, versions: Versions, slice: { start: number; end: number }): LogRecord[] {
+    const { entries, separate } = event;
+    const ts = this.parts.timestamps.next(event.ts);
     const { outline } = this.parts.log;
     const { epoch, reign } = this.id;
     const first = outline.lastSeq + 1;

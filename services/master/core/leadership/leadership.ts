@@ -20,6 +20,7 @@ import type { EpochId, Sender } from '#protocol/wire/messages';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { Encoded, StreamVersions } from '../append';
 import type { Append, ChangeMember, MasterEffect, Read } from '../events';
+import type { Timestamps } from '../timestamps';
 import { AwaitedRecords } from './awaited-records';
 import { ControlWriter, type Opening } from './control-writer';
 import { EntryWriter, type Versions } from './entry-writer';
@@ -48,6 +49,7 @@ interface LeadershipParts {
   readonly positions: Positions;
   /** The client-chosen ids and the stream heads of the records that are not durable yet. */
   readonly pending: PendingIds;
+  readonly timestamps: Timestamps;
   /**
    * `unlistedCount` is the number of nodes in SECONDARIES that the configuration does not name yet. They
    * count towards the size of the cluster. If `membership` is absent, there are none.
@@ -183,6 +185,7 @@ export class Leadership {
     if (last === undefined) throw new Error(`request ${request} appends nothing`);
     const { index, seq } = last;
     const first = seq - records.length + 1;
+    this.parts.timestamps.recordAppended(first, event.ts, out);
     // This key tells clients apart, so that the next batch can wait briefly for those that were just
     // answered. The `false` below means that the entries are new, and were not stored by an earlier attempt.
     const client = event.order?.producer ?? event.requestId;

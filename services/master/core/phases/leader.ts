@@ -232,8 +232,9 @@ export class Leader implements Phase {
   }
 
   private createLeadership({ epoch, reign, log: requestedLog }: Sender): Leadership {
-    const { self, log, force, membership, pendingIds: pending, settings } = this.state;
-    const parts = { log, window: this.publisher.window, positions: membership.table.tracker, pending, membership };
+    const { self, log, force, membership, pendingIds: pending, timestamps, settings } = this.state;
+    const positions = membership.table.tracker;
+    const parts = { log, window: this.publisher.window, positions, pending, timestamps, membership };
     const held = log.outline.identity;
     return new Leadership({ epoch, reign }, self, parts, {
       forced: force.isBranchForced,

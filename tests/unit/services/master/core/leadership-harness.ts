@@ -5,6 +5,7 @@ import { PendingIds } from '#master/core/leadership/pending-ids';
 import { PublishWindow } from '#master/core/leadership/publish-window';
 import { Membership } from '#master/core/members/membership';
 import type { MasterCoreSettings } from '#master/core/settings';
+import { Timestamps } from '#master/core/timestamps';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { LogRecord, Voter } from '#protocol/record';
@@ -159,7 +160,7 @@ export class LeadershipHarness {
 
   private newLeadership(epoch: number): Leadership {
     const { log, window, tracker: positions, pending } = this;
-    const parts = { log, window, positions, pending };
+    const parts = { log, window, positions, pending, timestamps: new Timestamps() };
     return new Leadership({ epoch, reign: REIGN }, SELF, parts, { forced: false, withoutQuorum: false });
   }
 }

@@ -3,6 +3,7 @@ import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
 import { PublishWindow } from '#master/core/leadership/publish-window';
 import { AckTracker } from '#master/core/members/ack-tracker';
+import { Timestamps } from '#master/core/timestamps';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 
@@ -15,7 +16,13 @@ function groupsOf(effects: readonly MasterEffect[]): number[] {
 
 describe('appends of one turn', () => {
   const log = new ReplicaLog({ outline: new LogOutline(), checksum: 0, commit: 0 });
-  const parts = { log, window: new PublishWindow(), positions: new AckTracker(), pending: new PendingIds() };
+  const parts = {
+    log,
+    window: new PublishWindow(),
+    positions: new AckTracker(),
+    pending: new PendingIds(),
+    timestamps: new Timestamps(),
+  };
   const id = { epoch: 1, reign: '0123456789abcdef' };
   const leadership = new Leadership(id, { node: 'master', store: 'm' }, parts, {
     forced: false,
