@@ -29,7 +29,7 @@ const at = (seconds) => new Date(seconds * 1_000);
 const iso = (seconds) => at(seconds).toISOString();
 const get = (query, headers = {}) => service.ask({ path: `/messages?${query}`, headers });
 const read = async (seconds, more = {}) =>
-  (await all(client.read({ fromTime: at(seconds), ...more }))).map(({ seq }) => seq);
+  (await all(client.read({ fromTime: at(seconds), committed: false, ...more }))).map(({ seq }) => seq);
 const next = async (tail) => (await tail.next()).value.entry.seq;
 
 test('the start is a seq at which the times cross, and never lies inside a unit', async () => {
@@ -114,8 +114,8 @@ test('a tail from a future time starts at the end, and a reconnect does not reso
 test('uncommitted early entries are omitted, but those that a failover puts in their place are not', async () => {
   log.append(...'aaaa');
   log.commitMax = 1;
-  expect([await read(4), await read(4, { committed: true })]).toEqual([[4], []]);
-  const plain = client.tail({ fromTime: at(4) });
+  expect([await read(4), await read(4, { committed: true, linearizable: false })]).toEqual([[4], []]);
+  const plain = client.tail({ fromTime: at(4), committed: false });
   expect(await next(plain).finally(() => plain.return())).toBe(4);
   const failing = async (url, init) => {
     const response = await fetch(url, init);
