@@ -8,6 +8,7 @@ import { majority, requiredAcks, type WriteConcern } from '#protocol/write-conce
 import type { History, Operation } from '#simulator/checks/history';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { HttpResponse } from '../support/http/ask';
+import type { Acknowledged } from './answers/default-rules';
 import { type ChaosCluster, NotRunning } from './chaos-cluster';
 
 type Outcome = 'ok' | 'refused' | 'unknown';
@@ -32,6 +33,8 @@ const CONCERNS: readonly WriteConcern[] = [1, 2, 3, 'majority', 'majority', 'maj
 
 export class ChaosClients {
   readonly attempts: Attempted[] = [];
+  /** The receipts of every `w`. A default read must include those whose entries survive. */
+  readonly acknowledged: Acknowledged[] = [];
   private readonly stopping = new AbortController();
   running: Promise<unknown> = Promise.resolve();
   private texts = 0;
@@ -123,6 +126,7 @@ export class ChaosClients {
       // What was trimmed was committed.
       const isSafe = told.trimmed === true || requiredAcks(Number(told.w), count) >= majority(count);
       this.history.recordAcknowledged(operation, { seq, isSafe });
+      this.acknowledged.push({ message: operation.texts[0] ?? '', seq, at: this.clock() });
       return { outcome: 'ok', what: String(seq), isSafe };
     }
     const what = String(told.type ?? answer.status).replace('/problems/', '');

@@ -218,7 +218,7 @@ class Chaos {
         call.operation === 'tail' ? { ...call, until: call.until ?? this.elapsedMs } : call,
       );
       const foreign = this.nemesis.faults.filter(({ kind }) => kind === 'folder of another log');
-      this.findings = checkAnswers(calls, this.log, foreign);
+      this.findings = checkAnswers(calls, this.log, foreign, this.clients.acknowledged);
       this.history.judge(this.log);
       await this.readers.untilLevel(this.log);
       if (this.cluster.cast.count >= FORCED_MIN) await this.force();

@@ -16,6 +16,8 @@ import type { SentEvent } from '../support/http/event-stream';
 export interface TailKind {
   readonly name: string;
   readonly committed: boolean;
+  /** It leaves the option `committed` out, and is judged by the value above. */
+  readonly isDefault?: boolean;
   /** Does it name the log, once it knows it? Then no node with another one answers it. */
   readonly namesLog: boolean;
 }

@@ -25,7 +25,7 @@ export interface TailCounts {
 }
 
 const READERS: readonly TailKind[] = [
-  { name: 'tail-1', committed: true, namesLog: false },
+  { name: 'tail-1', committed: true, isDefault: true, namesLog: false },
   { name: 'tail-2', committed: true, namesLog: true },
   { name: 'tail-3', committed: false, namesLog: false },
 ];
@@ -94,7 +94,8 @@ class TailReader {
 
   private async follow(forMs: number, stopping: AbortSignal): Promise<void> {
     const { cluster, journal, random } = this.parts;
-    const { name: actor, committed } = this.kind;
+    const { name: actor, committed, isDefault } = this.kind;
+    const options = isDefault ? {} : { committed };
     const urls = random.shuffle(cluster.links).map(({ url }) => url);
     const client = new cluster.product.library.RlogClient({ urls, retryMs: RETRY_MS, fetch: this.fetch });
     // No AbortSignal.any over AbortSignal.timeout: Node 20 may collect the two as garbage, and then
@@ -106,7 +107,7 @@ class TailReader {
     const { failure } = await journal.record({ actor, operation: 'tail' }, async () => {
       // Without a position, a tail would skip trimmed entries without a reset.
       const after = this.copy.lastEventId ?? 0;
-      for await (const event of client.tail({ after, committed, signal: leaving.signal })) this.take(event);
+      for await (const event of client.tail({ after, ...options, signal: leaving.signal })) this.take(event);
     });
     clearTimeout(timer);
     stopping.removeEventListener('abort', leave);

@@ -9,6 +9,7 @@ import type { Actor, ActorParts } from './actor';
 import { APPENDER, ARCHIVER, EXPORTER, IMPORTER } from './cli-actors';
 import { READER, SESSION, WAITER, WRITER } from './client-actors';
 import { QUIET_HOST, STANDBY_HOST } from './consumer-actors';
+import { DEFAULT_READER } from './default-actors';
 import { filteredTail, subscriber } from './feed-actors';
 import { SnapshotStore } from './snapshot-store';
 import { CONSUMER_HOST, SHARING_READER, STREAM_READER, STREAM_WRITER } from './stream-actors';
@@ -23,6 +24,8 @@ const ACTORS: Readonly<Record<string, Actor>> = {
   waiter: WAITER,
   session: SESSION,
   reader: READER,
+  'default-reader': DEFAULT_READER,
+  'direct-default-reader': { ...DEFAULT_READER, isDirect: true },
   'stream-writer-1': STREAM_WRITER,
   'stream-writer-2': STREAM_WRITER,
   'stream-reader': STREAM_READER,

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { WriteConcern } from '#client/answers';
 import type { RlogClient } from '#client/client';
+import type { ReadOptions } from '#client/read/read';
 import type { Entry } from '#protocol/entry';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Call, Request } from '../answers/call';
@@ -54,7 +55,7 @@ export const WAITER: Actor = {
   },
 };
 
-/** Reads its own write back. */
+/** Reads its own write back, once it is committed or as soon as a node holds it. */
 export const SESSION: Actor = {
   operations: ['append', 'session.get'],
   restMsMax: 200,
@@ -65,13 +66,16 @@ export const SESSION: Actor = {
     const [placement] = (await append(parts, write, session)).placements ?? [];
     if (placement === undefined) return;
     await journal.record({ actor, operation: 'session.get', awaited: placement }, async (told) => {
-      const entry = await session.get(placement.seq);
+      const entry = await session.get(placement.seq, random.pick([{}, { committed: false }]));
       told.readBack = { written: placement.message, read: entry?.message ?? null };
     });
   },
 };
 
-/** Reads the end of the log, at times slowly, and always asks for all that is known to be committed. */
+/**
+ * Reads the end of the log with explicit options, at times slowly. A read that is neither linearizable nor has
+ * `minSeq` may end anywhere.
+ */
 export const READER: Actor = {
   operations: ['read'],
   restMsMax: 800,
@@ -81,12 +85,15 @@ export const READER: Actor = {
     if (minSeq <= cluster.foreign.entries.length) return;
     const from = Math.max(trimmer.firstMax, minSeq - random.below(READ_ENTRIES_MAX));
     const limit = random.chance(0.3) ? random.between(1, READ_ENTRIES_MAX) : undefined;
-    const mode = random.pick([{ linearizable: true }, { committed: true, minSeq }, { committed: false, minSeq }]);
+    const bounded: ReadOptions[] = [{ linearizable: true }, { minSeq }, { committed: false, minSeq }];
+    const unbounded = from > cluster.foreign.entries.length ? [{ linearizable: false }, { committed: false }] : [];
+    const mode = random.pick<ReadOptions>([...bounded, ...unbounded]);
+    const due = bounded.includes(mode) ? minSeq : 0;
     const max = from + (limit ?? Number.POSITIVE_INFINITY) - 1;
     const isSlow = random.chance(0.2);
     await journal.record({ actor, operation: 'read' }, async (told) => {
       const entries: Entry[] = [];
-      const bounds = { first: { min: from, max: from }, last: { min: Math.min(minSeq, max), max } };
+      const bounds = { first: { min: from, max: from }, last: { min: Math.min(due, max), max } };
       told.copy = { entries, isCommitted: mode.committed !== false, ...bounds };
       for await (const entry of client.read({ from, limit, ...mode })) {
         entries.push(entry);

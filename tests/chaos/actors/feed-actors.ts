@@ -52,7 +52,7 @@ export function subscriber(name: string, input: Omit<Selection, 'positions'>): A
 export function filteredTail(name: string, selection: Selection): Actor {
   return follower(name, 'filtered tail', selection, async (parts, { client, after, feed, told, store, reached }) => {
     const leaving = new AbortController();
-    const events = client.tail({ ...selection, after: after ?? 0, committed: true, signal: leaving.signal });
+    const events = client.tail({ ...selection, after: after ?? 0, signal: leaving.signal });
     const follow = async (): Promise<void> => {
       for await (const event of events) {
         if (event.type === 'reset') {

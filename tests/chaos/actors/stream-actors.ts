@@ -57,12 +57,12 @@ export const STREAM_READER: Actor = {
 };
 
 /**
- * Appends, and at once reads the ends of all accounts linearizably, so that a stale answer misses an entry.
- * Reads of one wave share a request, and those of a later wave find an earlier request in flight. It bypasses
- * the links, whose faults would leave it only a few reads in a run.
+ * Appends, and at once reads the ends of all accounts with the default options, so that a stale answer misses
+ * an entry. Reads of one wave share a request, and those of a later wave find an earlier request in flight. It
+ * bypasses the links, whose faults would leave it only a few reads in a run.
  */
 export const SHARING_READER: Actor = {
-  operations: [...STREAM_WRITER.operations, 'stream read'],
+  operations: [...STREAM_WRITER.operations, 'default stream read'],
   restMsMax: 600,
   isDirect: true,
   async round(parts) {
@@ -71,15 +71,12 @@ export const SHARING_READER: Actor = {
     const client = random.chance(0.5) ? parts.client : parts.newClient();
     const heads = await Promise.all(ACCOUNTS.map((stream) => headOf(parts, stream)));
     await STREAM_WRITER.round(parts);
-    const read = ({ stream, version, seq }: StreamHead) => {
-      const { committed: minSeq } = journal;
-      return journal.record({ actor, operation: 'stream read' }, async (told) => {
+    const read = ({ stream, version, seq }: StreamHead) =>
+      journal.record({ actor, operation: 'default stream read' }, async (told) => {
         const entries: Entry[] = [];
-        told.streamCopy = { stream, from: seq + 1, minSeq, entries };
-        for await (const entry of client.read({ stream, fromVersion: version + 1, linearizable: true }))
-          entries.push(entry);
+        told.streamCopy = { stream, from: seq + 1, minSeq: 0, entries };
+        for await (const entry of client.read({ stream, fromVersion: version + 1 })) entries.push(entry);
       });
-    };
     const wave = () => Promise.all(heads.flatMap((head) => (head === undefined ? [] : read(head))));
     await Promise.all([0, 1, 2].map(() => pause(random.below(30)).then(wave)));
   },

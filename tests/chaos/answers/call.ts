@@ -3,6 +3,17 @@ import type { Stored } from '#client/errors';
 import type { Entry } from '#protocol/entry';
 import type { Selection } from './final-log';
 
+/** The calls without any option for consistency. default-rules.ts sets the `minSeq` of their answers. */
+export const DEFAULT_READS = [
+  'default read',
+  'default stream read',
+  'default filtered read',
+  'default get',
+  'default streamInfo',
+  'default streams',
+  'default consumers',
+] as const;
+
 /** Each of them must succeed at least once in a run. */
 export const OPERATIONS = [
   'append',
@@ -22,6 +33,8 @@ export const OPERATIONS = [
   'filtered tail',
   'filtered read',
   'read from version',
+  ...DEFAULT_READS,
+  'stale get',
   'rlog append',
   'rlog import',
   'rlog export',
@@ -163,6 +176,19 @@ export interface Told {
   copy?: Copy;
   streamHead?: StreamAnswer & { readonly version: number; readonly seq: number };
   streamCopy?: StreamAnswer & { readonly from: number; readonly entries: readonly Entry[] };
+  /** What `get` returned for a seq. Only a committed entry may be shown, and each one up to `minSeq` must be. */
+  lookup?: { readonly seq: number; readonly entry: Entry | null; readonly minSeq: number };
+  /** A complete listing of the streams with a prefix, which must cover the log up to `minSeq`. */
+  streamList?: {
+    readonly prefix: string;
+    readonly streams: readonly { readonly stream: string; readonly version: number; readonly seq: number }[];
+    readonly minSeq: number;
+  };
+  /** The list of the consumers, which must cover the log up to `minSeq`. */
+  consumerList?: {
+    readonly consumers: readonly { readonly name: string; readonly position: number }[];
+    readonly minSeq: number;
+  };
   /** The last position of an instance of the consumer. */
   position?: number;
   filteredCopy?: FilteredCopy;

@@ -5,6 +5,7 @@
 import type { Entry } from '#protocol/entry';
 import { type Call, hasSucceeded, LASTING, OPERATIONS, type Operation, type Placement } from './call';
 import type { Span } from './consumer-rules';
+import { type Acknowledged, unjudged, withFloors } from './default-rules';
 import { FinalLog, quote } from './final-log';
 import { RULES } from './rules';
 import { LOG_RULES } from './stream-rules';
@@ -16,19 +17,27 @@ export interface Finding {
 }
 
 /**
- * @param calls in the order in which they were made
+ * @param recorded the calls, in the order in which they were made
  * @param foreign the times at which a node had the folder of another log
+ * @param acknowledged the receipts of the callers that are not in the journal
  */
 export function checkAnswers(
-  calls: readonly Call[],
+  recorded: readonly Call[],
   entries: readonly Entry[],
   foreign: readonly Span[] = [],
+  acknowledged: readonly Acknowledged[] = [],
 ): Finding[] {
   const log = new FinalLog(entries);
+  const calls = withFloors(recorded, log, acknowledged);
   return [
     ...eachCall(calls, log, foreign),
     ...callOrder(calls, log),
     ...progress(calls),
+    ...unjudged(calls).map((operation) => ({
+      rule: 'unjudged',
+      operation,
+      what: 'no answer had a receipt to include',
+    })),
     ...caughtUp(calls),
     ...wholeLog(log, calls),
   ];

@@ -10,11 +10,17 @@ export interface Selection {
 }
 
 export class FinalLog {
+  /** The entries that store a position, by the name of their consumer. */
+  readonly positions = new Map<string, Entry[]>();
   private readonly byMessage = new Map<string, Entry[]>();
   private readonly bySelection = new Map<string, readonly Entry[]>();
 
   constructor(readonly entries: readonly Entry[]) {
-    for (const entry of entries) this.byMessage.set(entry.message, [...this.all(entry.message), entry]);
+    for (const entry of entries) {
+      const { message, stream = '', position } = entry;
+      this.byMessage.set(message, [...this.all(message), entry]);
+      if (position !== undefined) this.positions.set(stream, [...(this.positions.get(stream) ?? []), entry]);
+    }
   }
 
   at(seq: number): Entry | undefined {

@@ -9,6 +9,7 @@ import { EXIT } from '#cli/io/outcome';
 import type { Entry } from '#protocol/entry';
 import { type Call, hasSucceeded, type Operation, type Placement } from './call';
 import { CONSUMER_RULES, type Span } from './consumer-rules';
+import { DEFAULT_RULES } from './default-rules';
 import { FILTER_RULES } from './filter-rules';
 import { type FinalLog, quote } from './final-log';
 import { STREAM_RULES } from './stream-rules';
@@ -180,6 +181,7 @@ const OUTCOME_RULES = {
 export const RULES: Readonly<Record<string, Rule>> = {
   ...WRITE_RULES,
   ...READ_RULES,
+  ...DEFAULT_RULES,
   ...STREAM_RULES,
   ...UPDATE_RULES,
   ...FILTER_RULES,

@@ -1,12 +1,14 @@
 import type { Call, Copy, Failure } from '#tests/chaos/answers/call';
 import { checkAnswers } from '#tests/chaos/answers/check';
 import { RETRY_MS, RULES } from '#tests/chaos/answers/rules';
-import { PLANTED_FOR_SERVICES, SERVICES_LOG, SUCCESSES } from './planted-answers';
+import { PLANTED_FOR_SERVICES, SERVICES_LOG, successesIn } from './planted-answers';
+import { PLANTED_FOR_DEFAULTS } from './planted-defaults';
 
 const entry = (seq: number, message: string) => ({ seq, epoch: 2, id: `id-${message}`, ts: '', message });
 const [a, b, c] = [entry(1, 'a'), entry(2, 'b'), entry(3, 'c')];
 const order = (version: number) => ({ ...entry(5 + version, `order-${version}`), stream: 'orders', version });
 const LOG = [a, b, c, entry(4, 'twice'), entry(5, 'twice'), order(1), order(2)];
+const SUCCESSES = successesIn(LOG);
 
 const call = (more: Partial<Call>): Call => ({ actor: 'actor', operation: 'append', from: 0, until: 1, ...more });
 const broken = (...calls: Partial<Call>[]) =>
@@ -138,18 +140,19 @@ it.each(PLANTED)('%s finds %s', (rule, _, wrong, legal) => {
 it.each(PLANTED_FOR_SERVICES)('%s finds %s', (rule, _, wrong, legal) => {
   const foreign = [{ from: 100_000, until: 105_000 }];
   const rulesOf = (more: Partial<Call>) =>
-    checkAnswers([...SUCCESSES, call(more)], SERVICES_LOG, foreign).map((finding) => finding.rule);
+    checkAnswers([...successesIn(SERVICES_LOG), call(more)], SERVICES_LOG, foreign).map((finding) => finding.rule);
   expect(rulesOf(wrong)).toEqual([rule]);
   expect(rulesOf(legal)).toEqual([]);
 });
 
 it("a consumer's position is compared only with its own stream", () => {
   const log = [...LOG, { ...entry(8, ''), stream: 'shipping', version: 1, position: 7 }];
-  expect(checkAnswers([...SUCCESSES, call({ operation: 'standby', position: 7 })], log)).toEqual([]);
+  expect(checkAnswers([...successesIn(log), call({ operation: 'standby', position: 7 })], log)).toEqual([]);
 });
 
 it('every rule has a planted violation', () => {
-  expect(new Set([...PLANTED, ...PLANTED_FOR_SERVICES].map(([rule]) => rule))).toEqual(new Set(Object.keys(RULES)));
+  const planted = [...PLANTED, ...PLANTED_FOR_SERVICES, ...PLANTED_FOR_DEFAULTS];
+  expect(new Set(planted.map(([rule]) => rule))).toEqual(new Set(Object.keys(RULES)));
 });
 
 it('call-order finds an append that overtakes an earlier call of its client', () => {

@@ -4,9 +4,16 @@ import { type Call, type Feed, type FilteredCopy, OPERATIONS, type UpdateRecord 
 import { LATE_MS, STANDBY, STOP_TIMEOUT_MS } from '#tests/chaos/answers/consumer-rules';
 import { evolve, UNWRITTEN } from '#tests/chaos/answers/update-rules';
 
-export const SUCCESSES: readonly Call[] = OPERATIONS.map((operation) => {
-  return { actor: 'actor', operation, from: 0, until: 1, catchUp: { due: 1, reached: 1 } };
-});
+/** One success of each operation. Each comes after a receipt for the log's first entry, and has seen that entry. */
+export function successesIn(log: readonly Entry[]): Call[] {
+  const entry = log[0] as Entry;
+  const placements = [{ message: entry.message, seq: 1, isCommitted: true }];
+  const told = { catchUp: { due: 1, reached: 1 }, lookup: { seq: 1, entry, minSeq: 0 } };
+  return [
+    ...OPERATIONS.map((operation) => ({ actor: 'actor', operation, from: 0, until: 1, ...told })),
+    { actor: 'first', operation: 'waitFor', from: -2, until: -1, placements },
+  ];
+}
 
 const LINES: Partial<Entry>[] = [
   { stream: 'cart-a', version: 1, message: 'a1' },

@@ -1,16 +1,8 @@
 import type { Entry } from '#protocol/entry';
-import { OPERATIONS } from '#tests/chaos/answers/call';
 import { checkAnswers } from '#tests/chaos/answers/check';
 import { QUIET, STANDBY } from '#tests/chaos/answers/consumer-rules';
 import { CONSUMER } from '#tests/chaos/answers/stream-rules';
-
-const SUCCESSES = OPERATIONS.map((operation) => ({
-  actor: 'actor',
-  operation,
-  from: 0,
-  until: 1,
-  catchUp: { due: 1, reached: 1 },
-}));
+import { successesIn } from './planted-answers';
 
 function broken(lines: Partial<Entry>[], handled: number[] = []) {
   const log = lines.map((line, at) => {
@@ -18,7 +10,7 @@ function broken(lines: Partial<Entry>[], handled: number[] = []) {
     return { seq: at + 1, epoch: 1, id: `${at}`, ts: '', message: '', version, ...line };
   });
   return checkAnswers(
-    SUCCESSES.map((call) => ({ ...call, handled })),
+    successesIn(log).map((call) => ({ ...call, handled })),
     log,
   ).map(({ rule }) => rule);
 }
