@@ -46,8 +46,8 @@ export interface EntryStamp {
   /** The client's id or a generated one. It has 1–128 printable characters, and is unique in the log. */
   readonly id: string;
   /**
-   * The master's time of the append, ISO 8601 in UTC. It repeats the previous entry's `ts` if that is up to an
-   * hour later.
+   * The master's time of the append, ISO 8601 in UTC. It repeats the previous entry's `ts` if that is up to
+   * an hour later.
    */
   readonly ts: string;
   readonly part?: Part | undefined;

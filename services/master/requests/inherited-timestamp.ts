@@ -50,8 +50,8 @@ export class InheritedTimestamp {
 
   /**
    * Resolves with the `ts` of the last entry, or null if the store has dropped all entries. If that entry is
-   * damaged, an earlier one stands in for it, because appends must not wait for a repair. The distance doubles
-   * with each attempt, so that a large hole takes few reads.
+   * damaged, an earlier one stands in for it, because appends must not wait for a repair. The distance
+   * doubles with each attempt, so that a large hole takes few reads.
    */
   private async readLast(): Promise<string | null> {
     const { view, store } = this.parts;

@@ -1,7 +1,8 @@
 /**
  * Finds the seq at which a read with `fromTime` begins, by binary search over the entries' `ts`. A master
- * keeps `ts` from stepping back, unless a clock is wrong by over an hour (services/master/core/timestamps.ts).
- * Where it does step back, the result is any one of the seqs at which `ts` crosses the requested time.
+ * keeps `ts` from stepping back, unless a clock is wrong by over an hour
+ * (services/master/core/timestamps.ts). Where it does step back, the result is any one of the seqs at which
+ * `ts` crosses the requested time.
  */
 import type { Entry } from '#protocol/entry';
 import { entryWithoutHeadersOf } from '#protocol/record';

@@ -73,8 +73,8 @@ export const SESSION: Actor = {
 };
 
 /**
- * Reads the end of the log with explicit options, at times slowly. A read that is neither linearizable nor has
- * `minSeq` may end anywhere.
+ * Reads the end of the log with explicit options, at times slowly. A read that is neither linearizable nor
+ * has `minSeq` may end anywhere.
  */
 export const READER: Actor = {
   operations: ['read'],

@@ -58,8 +58,8 @@ export const STREAM_READER: Actor = {
 
 /**
  * Appends, and at once reads the ends of all accounts with the default options, so that a stale answer misses
- * an entry. Reads of one wave share a request, and those of a later wave find an earlier request in flight. It
- * bypasses the links, whose faults would leave it only a few reads in a run.
+ * an entry. Reads of one wave share a request, and those of a later wave find an earlier request in flight.
+ * It bypasses the links, whose faults would leave it only a few reads in a run.
  */
 export const SHARING_READER: Actor = {
   operations: [...STREAM_WRITER.operations, 'default stream read'],

@@ -176,7 +176,9 @@ export interface Told {
   copy?: Copy;
   streamHead?: StreamAnswer & { readonly version: number; readonly seq: number };
   streamCopy?: StreamAnswer & { readonly from: number; readonly entries: readonly Entry[] };
-  /** What `get` returned for a seq. Only a committed entry may be shown, and each one up to `minSeq` must be. */
+  /**
+   * What `get` returned for a seq. Only a committed entry may be shown, and each one up to `minSeq` must be.
+   */
   lookup?: { readonly seq: number; readonly entry: Entry | null; readonly minSeq: number };
   /** A complete listing of the streams with a prefix, which must cover the log up to `minSeq`. */
   streamList?: {

@@ -3,9 +3,9 @@
  * was acknowledged before the call and that no failover has discarded, whatever its `w` and its client. It
  * shows only committed entries.
  *
- * The *floor* of a call is the highest seq that was acknowledged before the call began, and that the final log
- * still has. It is derived here from the receipts and the final log, and never from what a node says about its
- * commit. A default read must show the final log as it was at some seq from its floor on.
+ * The *floor* of a call is the highest seq that was acknowledged before the call began, and that the final
+ * log still has. It is derived here from the receipts and the final log, and never from what a node says
+ * about its commit. A default read must show the final log as it was at some seq from its floor on.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from '#protocol/entry';

@@ -25,7 +25,9 @@ beforeEach(() => {
 });
 afterEach(() => jest.restoreAllMocks());
 
-/** Writes a log of format 2 with five entries. With `isTorn`, the first part of a unit follows in format 3. */
+/**
+ * Writes a log of format 2 with five entries. With `isTorn`, the first part of a unit follows in format 3.
+ */
 async function writeLog({ isTorn = false } = {}) {
   const store = await open();
   const self = { node: 'master', store: store.storeId };

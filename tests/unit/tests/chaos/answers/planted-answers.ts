@@ -4,7 +4,10 @@ import { type Call, type Feed, type FilteredCopy, OPERATIONS, type UpdateRecord 
 import { LATE_MS, STANDBY, STOP_TIMEOUT_MS } from '#tests/chaos/answers/consumer-rules';
 import { evolve, UNWRITTEN } from '#tests/chaos/answers/update-rules';
 
-/** One success of each operation. Each comes after a receipt for the log's first entry, and has seen that entry. */
+/**
+ * One success of each operation. Each comes after a receipt for the log's first entry, and has seen that
+ * entry.
+ */
 export function successesIn(log: readonly Entry[]): Call[] {
   const entry = log[0] as Entry;
   const placements = [{ message: entry.message, seq: 1, isCommitted: true }];

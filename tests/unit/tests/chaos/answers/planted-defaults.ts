@@ -1,4 +1,6 @@
-/** Wrong answers to default reads, each with the nearest legal one. The entries up to seq 4 were acknowledged. */
+/**
+ * Wrong answers to default reads, each with the nearest legal one. The entries up to seq 4 were acknowledged.
+ */
 import type { Entry } from '#protocol/entry';
 import type { Call } from '#tests/chaos/answers/call';
 
