@@ -91,9 +91,10 @@ function followerOf(log: RlogClient): FollowClient {
 
 function streamsOf(log: RlogClient, url: string): StreamClient {
   return {
-    read: async (stream, evolve) => {
+    read: async (stream, evolve, { isUnconfirmed }) => {
       let state = 0;
-      for await (const entry of log.read({ stream })) state = evolve(state, entry);
+      for await (const entry of log.read(isUnconfirmed ? { stream, linearizable: false } : { stream }))
+        state = evolve(state, entry);
       return state;
     },
     update: async (stream, evolve, decide) => {

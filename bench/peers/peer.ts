@@ -33,6 +33,8 @@ export interface Load {
   readonly lines: number;
   /** Requests arrive independently, at this mean rate. Left out: each client sends as fast as it is answered. */
   readonly perSecond?: number;
+  /** Our client reads with `linearizable: false`. The other systems read as always. */
+  readonly isUnconfirmed?: true;
 }
 
 export const CLIENTS = 64;
@@ -40,6 +42,13 @@ export const CLIENTS = 64;
 /** In the order in which they run: reads come first, because updates lengthen the streams. */
 export const LOADS = {
   read: { title: '64 readers', operation: 'read', clients: CLIENTS, lines: 1 },
+  readUnconfirmed: {
+    title: '64 readers, unconfirmed',
+    operation: 'read',
+    clients: CLIENTS,
+    lines: 1,
+    isUnconfirmed: true,
+  },
   readOne: { title: '1 reader, p50 ms', operation: 'read', clients: 1, lines: 1 },
   readLong: { title: '64 readers of long streams', operation: 'read', data: 'long', clients: CLIENTS, lines: 1 },
   readManyLong: {
@@ -79,7 +88,7 @@ export type Evolve = (state: number, event: StreamEvent) => number;
 
 export interface StreamClient {
   /** Resolves with the state after all events of the stream. */
-  read(stream: string, evolve: Evolve): Promise<number>;
+  read(stream: string, evolve: Evolve, load: Load): Promise<number>;
   /** Reads the stream, and appends the message that `decide` returns as its next version. */
   update(stream: string, evolve: Evolve, decide: (state: number) => string): Promise<void>;
   /** Appends the event with this version to each of the streams, in one request. */

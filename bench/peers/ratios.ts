@@ -48,6 +48,7 @@ export const PACED_ROWS: readonly PeerRow[] = [
 
 export const PEER_ROWS: readonly PeerRow[] = [
   { ...library('read', 'read', `\`read({ stream })\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.2 },
+  library('read-unconfirmed', 'readUnconfirmed', `The same with \`linearizable: false\` ${BATCHED}`),
   library('read-one', 'readOne', '`read({ stream })`, one caller, p50'),
   library('read-long', 'readLong', `\`read({ stream })\` of 200 events, 64 callers ${BATCHED}`),
   library('read-many-long', 'readManyLong', `The same from ten times the streams ${BATCHED}`),

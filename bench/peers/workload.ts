@@ -58,10 +58,11 @@ export class Workload {
 
   /** One operation of the load. @throws Error for a wrong result */
   perform(load: Load, client: AppendClient): Promise<unknown> {
-    return load.operation === 'append' ? client.append(load) : this.onNextStream(load.operation, client);
+    return load.operation === 'append' ? client.append(load) : this.onNextStream(load, client);
   }
 
-  private async onNextStream(operation: Load['operation'], { streams, commands }: AppendClient): Promise<void> {
+  private async onNextStream(load: Load, { streams, commands }: AppendClient): Promise<void> {
+    const { operation } = load;
     const updater = operation === 'command' ? commands : streams;
     if (streams === undefined || updater === undefined) throw new Error(`this client cannot ${operation}`);
     const at = this.take();
@@ -74,7 +75,7 @@ export class Workload {
       if (version !== expected) throw new Error(`${version} events of ${stream} were read, not ${expected}`);
       return EVENT;
     };
-    if (operation === 'read') decide(await streams.read(stream, evolve));
+    if (operation === 'read') decide(await streams.read(stream, evolve, load));
     else {
       await updater.update(stream, evolve, decide);
       this.versions[at] = expected + 1;

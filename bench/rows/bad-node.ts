@@ -61,7 +61,7 @@ async function sample(cluster: BenchCluster, { way, folder, dist, timeoutMs }: T
       const since = performance.now();
       while (
         (await log
-          .read({ stream: 's', timeoutMs, signal })
+          .read({ stream: 's', linearizable: false, timeoutMs, signal })
           .next()
           .catch(() => null)) === null
       )

@@ -65,13 +65,13 @@ describe('the rows of a comparison', () => {
   const idsOf = (rows, hasLargeLog = false) => peerRowsOf({ rows, hasLargeLog }).map(({ id }) => id);
 
   it('are those that are named; the large log brings the row that it is compared with', () => {
-    expect(idsOf([])).toHaveLength(22);
+    expect(idsOf([])).toHaveLength(23);
     expect(idsOf(['bulk-http', 'update'])).toEqual(['update', 'bulk-http']);
     expect(idsOf(['update'], true)).toEqual(['read', 'update', 'read-large']);
   });
 
   it('refuse an unknown name, and list the known ones', () => {
-    expect(() => idsOf(['single'])).toThrow('no row of --peers is named single; there are read, read-one');
+    expect(() => idsOf(['single'])).toThrow('no row of --peers is named single; there are read, read-unconfirmed');
   });
 });
 

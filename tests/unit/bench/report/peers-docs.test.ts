@@ -15,6 +15,7 @@ const OURS = {
   readManyLong: 45,
   command: 900,
   commandOne: 8,
+  readUnconfirmed: 25_000,
   readOne: 2,
   update: 3_000,
   updateOne: 1,
@@ -30,6 +31,7 @@ const THEIRS = {
   readManyLong: 60,
   command: 300,
   commandOne: 4,
+  readUnconfirmed: 12_000,
   readOne: 0.5,
   update: 2_000,
   updateOne: 2,
@@ -80,6 +82,7 @@ test('the page gets every row against both accesses of PostgreSQL, the losses to
   expect(rows.map((row) => row.replace(/ \([\d.–]+\)/g, ''))).toEqual([
     '| Measurement | replicated-log | PostgreSQL 15 | Speed | With ordered commits | Speed |',
     '| `read({ stream })`, 64 callers † | 500 reads/s | 5,000 | 0.10 | | |',
+    '| The same with `linearizable: false` † | 25,000 reads/s | 12,000 | 2.08 | | |',
     '| `read({ stream })`, one caller, p50 | 2 ms | 0.5 | 0.25 | | |',
     '| `read({ stream })` of 200 events, 64 callers † | 90 reads/s | 60 | 1.50 | | |',
     '| The same from ten times the streams † | 45 reads/s | 60 | 0.75 | | |',
