@@ -16,7 +16,10 @@ export interface Entry {
   readonly epoch: number;
   /** The idempotency key that the append gave, or a generated id. */
   readonly id: string;
-  /** The time at which the master received the entry, in ISO 8601. */
+  /**
+   * The time at which the master received the entry, in ISO 8601. It repeats the previous entry's `ts` if
+   * that is up to an hour later.
+   */
   readonly ts: string;
   /**
    * The entry's number within its atomic append, counted from 1, and that append's size. The second of three

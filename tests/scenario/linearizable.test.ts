@@ -1,5 +1,6 @@
 /** Linearizable reads: what a master confirms before it answers, and when it cannot. */
 import type { ReadIndex } from '#master/core/events';
+import { ReadRounds } from '#master/core/leadership/read-rounds';
 import { SimCluster } from '../support/fakes/sim-cluster';
 
 /** Three nodes with one entry, all of them voters. */
@@ -42,6 +43,36 @@ test('one follower of two is enough, and none is not', () => {
   expect(read(cluster, 'master').answer).toMatchObject({ outcome: 'confirmed' });
   cluster.kill('secondary-2');
   expect(read(cluster, 'master').answer).toMatchObject({ outcome: 'refused', problem: 'recovering' });
+});
+
+describe('reads that follow each other closely', () => {
+  afterEach(() => jest.restoreAllMocks());
+
+  /** Makes the reads, and returns the node of each answer to their rounds. */
+  function answerersOf(cluster: SimCluster, count: number): string[] {
+    const answers = jest.spyOn(ReadRounds.prototype, 'recordAnswer').mockClear();
+    const outcomes = [];
+    const next = () => cluster.world.masterOf('master').read(({ outcome }) => outcomes.push(outcome) < count && next());
+    next();
+    cluster.runUntil('the reads are answered', () => outcomes.length === count);
+    expect(new Set(outcomes)).toEqual(new Set(['confirmed']));
+    return answers.mock.calls.map(([{ node }]) => node);
+  }
+
+  test('ask only as many voters as a majority needs', () => {
+    const answerers = answerersOf(ready(), 100);
+    expect(answerers.length).toBeGreaterThanOrEqual(100);
+    expect(answerers.length).toBeLessThan(130);
+  });
+
+  test('go on at once if the voter that they ask fails', () => {
+    const cluster = ready();
+    const answerers = answerersOf(cluster, 20);
+    cluster.kill(answerers.at(-1));
+    const { answer, ms } = read(cluster, 'master');
+    expect(answer.outcome).toBe('confirmed');
+    expect(ms).toBeLessThan(100);
+  });
 });
 
 test('a master that was replaced while it was cut off confirms nothing', () => {

@@ -18,12 +18,10 @@ export const ENTRY = z
     seq: SEQ.describe('Its number in the log: 1, 2, 3 … without gaps.'),
     epoch: WHOLE.describe('The epoch of the master that accepted it.'),
     id: z.string().describe("The client's id, or one that the master generated."),
-    ts: z
-      .string()
-      .meta({
-        format: 'date-time',
-        description: "When the master accepted it, or the previous entry's `ts` if that is up to an hour later.",
-      }),
+    ts: z.string().meta({
+      format: 'date-time',
+      description: "When the master accepted it, or the previous entry's `ts` if that is up to an hour later.",
+    }),
     part: z.array(SEQ).length(2).optional().describe('Its number in an atomic append, and the size of that append.'),
     stream: z.string().optional(),
     version: SEQ.optional().describe('Its number in its stream: 1, 2, 3 … without gaps.'),

@@ -66,7 +66,10 @@ export function positionFor(ctx: Context, { log }: ReadingQuery, reader: LogRead
  * still has the entries in `holds`. Throws a `ProblemError`.
  */
 export async function waitForRequired(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
-  if (query.minSeq === 0 && query.holds.length === 0) return () => true;
+  const { minSeq, holds, committed } = query;
+  // The head that a linearizable read has confirmed is usually committed by now.
+  const isShown = minSeq === 0 || (committed && minSeq <= reading.reader.position().commit);
+  if (isShown && holds.length === 0) return () => true;
   return reading.waits.within(() => waitUntilShown(ctx, query, reading));
 }
 

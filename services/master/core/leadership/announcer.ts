@@ -3,7 +3,7 @@
  * commit index.
  *
  * One announcement is broadcast every heartbeat interval. Between the broadcasts, a tick sends one to the
- * members' own queues (inboxes.ts) in three cases:
+ * members' own queues (inboxes.ts) in four cases:
  *
  * - All durable records have become committed. Normally the next batch carries the commit index. After the
  *   last batch, readers of committed entries would otherwise wait for up to a heartbeat interval.
@@ -11,6 +11,7 @@
  *   fetch them.
  * - The members are promotable, and would start an election if the leader fell silent. They get several
  *   announcements per election timeout.
+ * - A read round went to only some members (`announceRound`), and their answers are late.
  *
  * phases/leader.ts also announces between ticks. It does so, for example, for a linearizable read, for a
  * member that does not follow this leader yet, and after storing records that it cannot publish without the
@@ -24,6 +25,9 @@ import type { MasterEffect } from '../events';
 import { Inboxes } from './inboxes';
 import type { Leadership } from './leadership';
 import type { StallWatch } from './stall-watch';
+
+/** After this many ticks, at least one whole interval between two ticks has passed. */
+const PROMPT_TICKS = 2;
 
 /** The parts of a master that an announcement is made from. */
 interface AnnouncerParts {
@@ -63,6 +67,10 @@ export class Announcer {
    * so only records that were durable at the older tick can be late.
    */
   private durableAtTicks: readonly [number, number] = [0, 0];
+  /** The number of ticks since the last call of `announceRound`. */
+  private ticksSinceRound = PROMPT_TICKS;
+  /** Whether the last read round went to only some members. */
+  private isRoundPartial = false;
   /** The node that was named to lead next, or null if none was. */
   private successor: string | null = null;
 
@@ -77,12 +85,14 @@ export class Announcer {
     const { commitIndex, durableIndex } = this.parts.log;
     const [durableTwoTicksAgo, durableOneTickAgo] = this.durableAtTicks;
     this.durableAtTicks = [durableOneTickAgo, durableIndex];
+    this.ticksSinceRound += 1;
     if (now >= this.nextBroadcastAt) return this.announceToAll(now, leadership, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
     // `replicatedIndex` is the index up to which a majority of the voters has stored the log.
     const isQueueLate = durableIndex > this.last.headIndex && leadership.replicatedIndex < durableTwoTicksAgo;
     const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
-    if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, leadership, out);
+    const isRoundLate = this.isRoundPartial && this.ticksSinceRound >= PROMPT_TICKS && !leadership.reads.isEmpty;
+    if (isAllCommitted || isQueueLate || isRepeatDue || isRoundLate) this.announceToMembers(now, leadership, out);
   }
 
   announceToAll(now: number, leadership: Leadership, out: MasterEffect[]): void {
@@ -96,6 +106,21 @@ export class Announcer {
     const message = this.nextForAll(now, leadership);
     // `take` leaves out the members that have left too many messages unanswered.
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
+  }
+
+  /**
+   * Starts a read round. Its cost lies in its messages, so frequent rounds go only to the `prompt` voters.
+   * If one of those is late, a tick asks all members. So do the heartbeat's broadcast and the first round
+   * after a pause, and their answers show which voters are prompt now.
+   * @param prompt enough voters for a majority with this node, or null if they are not known
+   */
+  announceRound(now: number, leadership: Leadership, prompt: readonly string[] | null, out: MasterEffect[]): void {
+    const isAfterPause = this.ticksSinceRound >= PROMPT_TICKS;
+    this.ticksSinceRound = 0;
+    if (prompt === null || isAfterPause) return this.announceToMembers(now, leadership, out);
+    this.isRoundPartial = true;
+    const message = this.announcement(leadership, leadership.reads.nextRound());
+    for (const to of this.inboxes.take(this.parts.members.members, prompt)) out.push({ do: 'send', to, message });
   }
 
   /**
@@ -125,6 +150,7 @@ export class Announcer {
   private nextForAll(now: number, leadership: Leadership): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
     this.last = { at: now, commit, headIndex };
+    this.isRoundPartial = false;
     return this.announcement(leadership, leadership.reads.nextRound(this.parts.stalls?.needsAnswers));
   }
 

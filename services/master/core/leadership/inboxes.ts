@@ -31,12 +31,13 @@ export class Inboxes {
 
   /**
    * Returns the queues that may get one more message, and counts that message. Also forgets former members.
+   * @param wanted the members to which the message is to go
    */
-  take(members: readonly string[]): readonly string[] {
+  take(members: readonly string[], wanted: readonly string[] = members): readonly string[] {
     const queues: string[] = [];
     for (const [node, inbox] of this.known) {
       if (!members.includes(node)) this.known.delete(node);
-      else if (inbox.unanswered < UNANSWERED_MAX) {
+      else if (wanted.includes(node) && inbox.unanswered < UNANSWERED_MAX) {
         inbox.unanswered += 1;
         queues.push(inbox.queue);
       }

@@ -46,7 +46,10 @@ export class ReadRounds {
    * in between. It is null if no such confirmation is pending.
    */
   private lockRound: number | null = null;
-  /** For each node, the last round that it has answered, and the store with which it answered. */
+  /**
+   * For each node, the last round that it has answered, and the store with which it answered. The newest
+   * answer is last.
+   */
   private readonly answers = new Map<string, { readonly store: string; readonly round: number }>();
 
   /**
@@ -119,7 +122,13 @@ export class ReadRounds {
   }
 
   recordAnswer({ node, store }: Voter, round: number): void {
+    this.answers.delete(node);
     this.answers.set(node, { store, round });
+  }
+
+  /** The nodes that have answered the last round, in the order of their answers. */
+  get lastAnswerers(): Voter[] {
+    return [...this.answers].flatMap(([node, { store, round }]) => (round === this.announced ? [{ node, store }] : []));
   }
 
   /**

@@ -19,7 +19,7 @@ import type { MasterState } from '../state';
 import { ConfChanges } from './conf-changes';
 import { LeaderTransfer } from './leader-transfer';
 import type { Addressed, LeaderRequest, Phase, PhaseEvent, RaftNode } from './phase';
-import { answerReads, beginRead } from './read-index';
+import { answerReads, beginRead, promptVoters } from './read-index';
 import { Trimming } from './trimming';
 
 export class Leader implements Phase {
@@ -151,7 +151,8 @@ export class Leader implements Phase {
     const { state, leadership } = this;
     if (state.declaration.isDone) this.publisher.publish(step.now, leadership, step.out);
     // `answerReads` returns true if the remaining reads need a new read round, which an announcement starts.
-    if (answerReads(state, leadership, step)) this.announceToMembers(step);
+    if (answerReads(state, leadership, step) && this.mayAnnounce(step.now))
+      this.announcer.announceRound(step.now, leadership, promptVoters(state, leadership), step.out);
     this.trimming.proceed(step);
     if (state.isStopping) this.transfer.abort(step);
     else this.transfer.proceed(step);

@@ -5,7 +5,7 @@
  * that this node still leads. leadership/read-rounds.ts keeps the rounds of confirmation.
  */
 import type { Voter } from '#protocol/record';
-import { isMajority, sameVoter } from '#protocol/voters';
+import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import type { Step } from '../events';
 import type { Leadership } from '../leadership/leadership';
 import { type Refused, refused } from '../refusals';
@@ -43,6 +43,21 @@ export function answerReads(state: MasterState, { reads }: Leadership, step: Ste
   reads.release(isConfirmed, step.out);
   reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, () => unconfirmed(state, step), step.out);
   return reads.isDue;
+}
+
+/**
+ * Returns the voters that were the first to answer the last round, and that make a majority with this node.
+ * Returns null if no majority has answered that round.
+ */
+export function promptVoters({ membership, self }: MasterState, { reads }: Leadership): string[] | null {
+  const { voters } = membership.configuration;
+  const prompt: Voter[] = [];
+  for (const voter of reads.lastAnswerers) {
+    if (includesVoter(voters, voter) && membership.table.agrees(voter.node)) prompt.push(voter);
+    if (isMajority(voters, (each) => sameVoter(each, self) || includesVoter(prompt, each)))
+      return prompt.map(({ node }) => node);
+  }
+  return null;
 }
 
 function unconfirmed({ membership }: MasterState, { now }: Step): Refused {
