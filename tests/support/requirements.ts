@@ -20,7 +20,8 @@ const IS_AVAILABLE = {
   'fsync of folders': () => process.platform !== 'win32',
   'bash, curl and the script of util-linux': () =>
     spawnSync('script', ['-qec', 'bash -c "curl --version"', '/dev/null'], { stdio: 'ignore' }).status === 0,
-  'bash and jq': () => spawnSync('bash', ['-c', 'jq --version'], { stdio: 'ignore' }).status === 0,
+  'bash and jq': () =>
+    process.env.REQUIRE_JQ === '1' || spawnSync('bash', ['-c', 'jq --version'], { stdio: 'ignore' }).status === 0,
   root: () => process.getuid?.() === 0,
   'a loop device': () => process.getuid?.() === 0 && canAttachLoopDevice(),
   'a Git clone': () => git('ls-files', '--error-unmatch', 'package.json'),
