@@ -19,7 +19,8 @@ async function start() {
   log = new StreamLog();
   service = await HttpService.start(({ stopping }) => {
     const router = new Router();
-    addReadingRoutes(router, { reader: log.reader, stopping });
+    const linearize = async () => ({ head: log.reader.position().commit });
+    addReadingRoutes(router, { reader: log.reader, stopping, linearize });
     return createHttpApp({ logger: new LogLines().logger, router, stopping });
   });
 }
@@ -130,7 +131,11 @@ test('pages, client reads and tails equal the filtered log', async () => {
       next = /\?(.+)>/.exec(String(answer.headers.link))?.[1];
     }
     expect(paged).toHaveLength(expected.length);
-    const read = new RlogClient({ urls: [service.url] }).read({ ...filter, ...range });
+    const read = new RlogClient({ urls: [service.url] }).read({
+      ...filter,
+      positions: filter.positions ?? true,
+      ...range,
+    });
     expect(await all(read)).toEqual(expected.slice(0, limit));
     if (order === undefined)
       expect(await (await follow(query)).upTo(given.length)).toEqual(seqsOf(expected.slice(0, limit)));

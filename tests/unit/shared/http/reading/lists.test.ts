@@ -19,7 +19,8 @@ beforeEach(async () => {
   log = new StreamLog();
   service = await HttpService.start(({ stopping }) => {
     const router = new Router();
-    addReadingRoutes(router, { reader: log.reader, stopping });
+    const linearize = async () => ({ head: log.reader.position().commit });
+    addReadingRoutes(router, { reader: log.reader, stopping, linearize });
     return createHttpApp({ logger: new LogLines().logger, router, stopping });
   });
   client = new RlogClient({ urls: [service.url], retryMs: 0 });
