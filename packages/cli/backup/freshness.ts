@@ -8,7 +8,7 @@
 import { RefusedError, RlogError, UnreachableError } from '#client/errors';
 import { isRetriable } from '#client/transport/retries';
 import { flag } from '#process/cli/program';
-import { awaitMaster, type Confirm, isTransient } from '../cluster/await-master';
+import { awaitMaster, type Confirm, isOverload, isTransient } from '../cluster/await-master';
 import { findNodes, requireAccess, type SeenNode } from '../cluster/nodes';
 import type { Context } from '../command-line/command';
 import { EXIT, exitCodeOf, isDenial } from '../io/outcome';
@@ -33,7 +33,7 @@ export async function confirmedOrStale<Result>(
     return await (allowStale ? confirm(context.retryMs) : acrossFailover(confirm, context));
   } catch (cause) {
     if (!(cause instanceof RlogError)) throw cause;
-    if (isDenial(cause)) throw cause;
+    if (isDenial(cause) || (isOverload(cause) && !allowStale)) throw cause;
     // A response without a problem kind, such as a proxy's error page or redirect, says nothing about the
     // quorum.
     if (cause instanceof RefusedError && cause.kind === '' && !isRetriable(cause)) throw cause;

@@ -53,7 +53,10 @@ export async function committedHeader(context: Context, retryMs: number): Promis
   const options = { timeoutMs: retryMs + CONFIRM_MS };
   // This read confirms that the master has a quorum. It also waits until appends that were acknowledged with
   // w=1 are committed.
-  await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
+  await nodes.json(
+    { path: '/messages', query: { ...EMPTY_READ.query, linearizable: true }, isForMaster: true },
+    options,
+  );
   // `since=commit` asks for a backup without records.
   const request = { path: '/backup', query: { linearizable: true, since: 'commit' }, isForMaster: true };
   for await (const header of nodes.stream(() => request, headerIn, options)) return header;

@@ -5,7 +5,7 @@
  * The client retries silently, and a long scan looks just like a wait to its caller. So a command first sends
  * a request that reads nothing, and that a healthy master confirms at once.
  */
-import { copyOf, RlogError, TimeoutError } from '#client/errors';
+import { copyOf, isRefusal, RlogError, TimeoutError } from '#client/errors';
 import { isRetriable } from '#client/transport/retries';
 import type { Context } from '../command-line/command';
 import { notifyOfWait } from '../io/output';
@@ -32,6 +32,11 @@ export function isTransient(error: unknown): error is RlogError {
   return error instanceof TimeoutError || (error instanceof RlogError && isRetriable(error));
 }
 
+/** Returns whether the node has refused for its load, which says nothing about the quorum. */
+export function isOverload(error: unknown): boolean {
+  return isRefusal(error, 'overloaded');
+}
+
 /**
  * Runs `confirm` with retries for `--retry`. If the first try at each address fails or is slow, prints one
  * notice.
@@ -39,8 +44,8 @@ export function isTransient(error: unknown): error is RlogError {
  */
 export async function awaitMaster<Result>(confirm: Confirm<Result>, advice: string, context: Context): Promise<Result> {
   let isTold = false;
-  const tell = (): void => {
-    if (!isTold) notifyOfWait(context, `no master with a quorum answers yet; ${advice}`);
+  const tell = (reason = `no master with a quorum answers yet; ${advice}`): void => {
+    if (!isTold) notifyOfWait(context, reason);
     isTold = true;
   };
   const startedAt = performance.now();
@@ -49,7 +54,7 @@ export async function awaitMaster<Result>(confirm: Confirm<Result>, advice: stri
     return await confirm(0);
   } catch (error) {
     if (!isTransient(error) || context.retryMs === 0) throw error;
-    tell();
+    tell(isOverload(error) ? error.message : undefined);
     const leftMs = Math.floor(context.retryMs - (performance.now() - startedAt));
     if (leftMs <= 0) throw error;
     return await confirm(leftMs);
@@ -70,6 +75,7 @@ export async function requireMaster(advice: string, context: Context): Promise<v
   try {
     await awaitMaster(confirm, advice, context);
   } catch (error) {
-    throw isTransient(error) ? copyOf(error, `no master with a quorum answers: ${error.message}; ${advice}`) : error;
+    if (!isTransient(error) || isOverload(error)) throw error;
+    throw copyOf(error, `no master with a quorum answers: ${error.message}; ${advice}`);
   }
 }
