@@ -76,7 +76,7 @@ export interface ClientLimits {
    * reads that are being sent, and requests that wait for something other than their own append.
    */
   readonly readersMax: number;
-  /** The size of each of the two pools for large chunks that readers have not received yet. */
+  /** The size of the safe pool for large chunks that readers have not received yet. Tails have their own. */
   readonly readBytesMax: number;
   /** The longest time that a request may wait for a seq to appear, or for a stored entry to be replicated. */
   readonly waitMsMax: number;

@@ -16,6 +16,7 @@ import { parseQuery, queryIn } from '../query';
 import { JSON_CONTENT_TYPE, respondWithText } from '../text-response';
 import { positionHeaders } from './headers';
 import { pinHistory } from './history-check';
+import { SMALL_CHUNK_BYTES } from './limits/chunks';
 import { Charge } from './limits/held-bytes';
 import type { ListParts } from './lists/routes';
 import { isOvertaken, type LogReader, type ReaderPosition } from './log-reader';
@@ -86,7 +87,9 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   // could wait in that queue, and be dropped as a straggler although it is not slow.
   const work = async () => {
     const needsNewerCommit = at === null && isOvertaken(position, reader);
-    return needsNewerCommit ? null : readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
+    // A small response never waits for memory, and the client reads the rest in small chunks.
+    const bytesMax = read.isContended ? SMALL_CHUNK_BYTES : CHUNKS_MAX * read.chunkBytes;
+    return needsNewerCommit ? null : readPages(starts, position, { reader, bytesMax });
   };
   // `hold` charges the response to the node's memory limit for reads. If there is no place, it drops the pages
   // and reads them again later.
@@ -109,11 +112,11 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
 async function readPages(
   starts: readonly StreamStart[],
   position: ReaderPosition,
-  { reader, chunkBytes }: { readonly reader: LogReader; readonly chunkBytes: number },
+  { reader, bytesMax }: { readonly reader: LogReader; readonly bytesMax: number },
 ): Promise<{ readonly text: Buffer; readonly readBytes: number }> {
   const share = {
     entries: Math.floor(ENTRIES_MAX / starts.length),
-    bytes: Math.floor((CHUNKS_MAX * chunkBytes) / starts.length),
+    bytes: Math.floor(bytesMax / starts.length),
   };
   const reading = { reader, share, isOver: false };
   const pages = await withoutStragglers(starts.map((start) => pageOf(start, position, reading))).finally(() => {

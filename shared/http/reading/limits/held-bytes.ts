@@ -1,10 +1,12 @@
 /**
  * Bounds the memory of the large chunks that clients have not taken yet. Each such chunk needs a *place* in
- * one of two pools, which have `MAX_READ_BYTES` each:
+ * one of two pools:
  *
- * - A place in the *safe* pool is never taken away, so slow readers get through their entries.
- * - The *trial* pool is closed to readers that are known to be slow, so they keep no fast reader waiting. A
- *   new reader may turn out to be slow too. If another reader needs its place, it is disconnected.
+ * - The *safe* pool has `MAX_READ_BYTES`. A place there is never taken away, so slow readers get through
+ *   their entries.
+ * - The *trial* pool has half as much. It is closed to readers that are known to be slow, so they keep no
+ *   fast reader waiting. A new reader may turn out to be slow too. If another reader needs its place, it is
+ *   disconnected.
  *
  * Readers without a place wait in two queues: the slow ones, and the others. holder.ts tells them apart.
  */
@@ -69,7 +71,7 @@ export class HeldBytes {
 
   constructor(readBytesMax: number) {
     this.safe = new Pool(readBytesMax);
-    this.trial = new Pool(readBytesMax);
+    this.trial = new Pool(readBytesMax / 2);
   }
 
   get bytes(): number {

@@ -19,6 +19,11 @@ const TURN_MS = 1_000;
 
 export class Holder implements Sender {
   private isSlow = false;
+  /**
+   * A client that was prompt before is forgiven one late chunk, because its program may only have paused.
+   * Socket buffers can make a slow client look prompt again and again, so it is not forgiven twice.
+   */
+  private pardon: 'unearned' | 'earned' | 'used' = 'unearned';
   /** The chunk that is on its way to the client. */
   private sending: { readonly charge: Charge; readonly sinceMs: number } | null = null;
   /** The place for the next chunk. It is null while a large chunk is on its way. */
@@ -40,7 +45,7 @@ export class Holder implements Sender {
   tryHold(charge: Charge): boolean {
     const isInTurn = this.turnTimer !== null;
     if (charge.bytes <= EXEMPT_BYTES) {
-      if (!isInTurn) this.release();
+      if (!isInTurn) this.givePlaceUp();
       return true;
     }
     const pool = this.held.poolFor(charge, this.place, this.isSlow);
@@ -69,7 +74,10 @@ export class Holder implements Sender {
     if (this.sending === null) return;
     const { charge, sinceMs } = this.sending;
     const nowMs = performance.now();
-    this.isSlow = nowMs - sinceMs > TURN_MS;
+    const isLate = nowMs - sinceMs > TURN_MS;
+    this.isSlow = isLate && this.pardon !== 'earned';
+    if (isLate) this.pardon = 'used';
+    else if (this.pardon === 'unearned') this.pardon = 'earned';
     // The place of a chunk that other readers still hold does not become free.
     if (this.held.waitingCount > 0 && nowMs < this.turnEndMs && charge.pool !== null && charge.holders === 1) {
       this.takePlace(charge.bytes, charge.pool);
@@ -78,9 +86,12 @@ export class Holder implements Sender {
     this.endSending();
   }
 
+  /** Gives up the memory, and forgets the client's pace, because the client has all that there is to send. */
   release(): void {
     this.endSending();
     this.givePlaceUp();
+    this.isSlow = false;
+    this.pardon = 'unearned';
   }
 
   displace(): void {

@@ -39,27 +39,28 @@ interface ReadLimits {
 
 /**
  * Creates the limits of a node: one set for `finite` responses, and one (`following`) for tails and backups.
- * A consumer's next event thus does not queue behind a burst of queries. The two sets share the memory.
+ * A consumer's next event thus does not queue behind a burst of queries. Slow tails take no memory from
+ * queries either.
  */
 export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
-  const held = new HeldBytes(limits.readBytesMax);
   const readsOf = (stepsPerTicket: number): Reads =>
-    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, disk), held, arrivals);
+    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, disk), arrivals);
   return { finite: readsOf(FINITE_STEPS_PER_TICKET), following: readsOf(1) };
 }
 
 /** The limits that all reads of one kind, finite or following, share. */
 export class Reads {
+  readonly held: HeldBytes;
   readonly concurrency: ConcurrencyLimit;
 
   constructor(
     readonly limits: ReadLimits,
     readonly stepsPerTicket: number,
     readonly queue: StepQueue,
-    readonly held: HeldBytes,
     private readonly arrivals: { count: number },
   ) {
+    this.held = new HeldBytes(limits.readBytesMax);
     this.concurrency = new ConcurrencyLimit(limits.readersMax, 'reads are being sent');
   }
 
@@ -115,6 +116,11 @@ export class Read {
   /** Whether the read waits for its turn, for a place or for its client, rather than for the disk. */
   get isWaiting(): boolean {
     return this.cancel !== null;
+  }
+
+  /** Whether a large chunk would have to wait for a place now. */
+  get isContended(): boolean {
+    return this.reads.held.waitingCount > 0;
   }
 
   /** The bytes of entries that a step should read now. Chunks shrink while memory is short. */

@@ -89,7 +89,7 @@ describe.each([
     const crowd = crowdOf(count, rate);
     runFor(61);
     expect(total(crowd, 'chunks')).toBeGreaterThanOrEqual(Math.floor(BYTES_MAX / MB) * Math.floor((60 * rate) / MB));
-    expect(heldMax).toBeLessThanOrEqual(2 * BYTES_MAX);
+    expect(heldMax).toBeLessThanOrEqual(1.5 * BYTES_MAX);
   });
 
   test('each of them gets its entries in the end, and then nothing is held', () => {
@@ -134,6 +134,35 @@ test('a reader that was slow once waits once, and is fast again', () => {
   expect(reader.chunks).toBe(61);
 });
 
+test('a fast reader that pauses once does not queue behind the slow ones', () => {
+  const reader = new Reader(FAST, 200);
+  crowdOf(90, 50_000);
+  runFor(0.5);
+  reader.bytesPerSecond = SLOW;
+  runFor(1);
+  reader.bytesPerSecond = FAST;
+  runFor(8);
+  expect(reader.chunks).toBe(200);
+});
+
+test.each([
+  ['is slow after one late chunk', ['late'], false],
+  ['is forgiven one late chunk after a prompt one', ['prompt', 'late'], true],
+  ['is not forgiven twice', ['prompt', 'late', 'prompt', 'late'], false],
+  ['is not slow any more once it has caught up', ['late', 'caught up'], true],
+])('a reader %s', (_, history, mayUseTrial) => {
+  held = new HeldBytes(MB);
+  const [reader, other] = [1, 2].map(() => new Holder(held, () => undefined));
+  for (const event of history) {
+    reader.tryHold(new Charge(MB));
+    runFor(event === 'prompt' ? 0.1 : 2);
+    reader.recordTaken();
+    if (event === 'caught up') reader.release();
+  }
+  other.tryHold(new Charge(MB));
+  expect(reader.tryHold(new Charge(MB))).toBe(mayUseTrial);
+});
+
 test('a slow reader passes a chunk that is larger than the pools', () => {
   crowdOf(90, SLOW);
   const reader = new Reader(10 * MB, 2, () => 3 * BYTES_MAX);
@@ -166,7 +195,8 @@ test('a waiter is served when the larger one before it has left', () => {
   held = new HeldBytes(2 * MB);
   const [first, second, large, small] = [1, 2, 3, 4].map(() => new Holder(held, () => undefined));
   const wake = jest.fn();
-  for (const holder of [first, second]) holder.tryHold(new Charge(1.5 * MB));
+  first.tryHold(new Charge(1.5 * MB));
+  second.tryHold(new Charge(MB));
   const leave = large.enqueue(MB, () => undefined);
   expect(small.tryHold(new Charge(100_000))).toBe(false);
   small.enqueue(100_000, wake);

@@ -369,7 +369,7 @@ describe('readers that take nothing', () => {
       expect(kept.length).toBeGreaterThanOrEqual(3);
       for (const socket of kept) expect(seqsIn(await readToEnd(socket))).toEqual(seqsFrom(sockets.indexOf(socket) + 1));
       // A reader that keeps its place has two charges for a moment.
-      expect(seen.bytesMax).toBeLessThan(2 * MIB + 2 * LARGE.message.length);
+      expect(seen.bytesMax).toBeLessThan(1.5 * MIB + 2 * LARGE.message.length);
       await eventually('nothing is held', () => expect(seen.held.bytes).toBe(0));
     });
 
@@ -381,9 +381,10 @@ describe('readers that take nothing', () => {
     });
   });
 
-  test('make no small read wait, and get none refused', async () => {
+  test('make no small read and no tail wait, and get none refused', async () => {
     fill(2);
     log.append({ stream: 'b', message: 'small' });
+    fill(100, { stream: 'c', message: 'x'.repeat(1_000) });
     await serve({ readBytesMax: MIB });
     const places = takeAllPlaces();
     const [large] = await askAtOnce(1, () => '/messages?limit=1');
@@ -396,7 +397,10 @@ describe('readers that take nothing', () => {
       '/consumers',
     ];
     for (const path of paths) expect([path, (await service.ask({ path })).status]).toEqual([path, 200]);
-    const [tail] = await askAtOnce(1, () => '/messages?from=3&limit=1', EVENTS);
+    const [page] = (await service.ask({ path: '/stream-pages?committed=true&stream=c' })).json();
+    expect(page.next).toBe(page.entries.length + 1);
+    expect(page.entries.length).toBeGreaterThan(20);
+    const [tail] = await askAtOnce(1, () => '/messages?limit=3', EVENTS);
     expect(await readToEnd(tail)).toContain('"small"');
     places.free();
     expect(await readToEnd(large)).toContain('"seq":1');
