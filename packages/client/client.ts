@@ -28,11 +28,11 @@ import { abortedError, isRefusal, RefusedError } from './errors';
 import { checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
-import { CONSISTENCY, consistencyOf, guardsOf } from './read/consistency';
+import { CONSISTENCY, consistencyOf, guardsOf, showsRequired } from './read/consistency';
 import { withPositionsDefault } from './read/filter';
 import { findId } from './read/find-id';
 import { GatheredReads } from './read/gathered-reads';
-import { entryAtAnyNode, type GetOptions } from './read/get';
+import { type GetOptions, heldEntry } from './read/get';
 import { holding } from './read/holding';
 import { CONSUMERS, type ConsumersOptions, consumersOf, STREAMS, type StreamsOptions, streamsOf } from './read/lists';
 import { fromOldest, type Resolved } from './read/oldest';
@@ -339,9 +339,8 @@ export class RlogClient {
   }
 
   /**
-   * Returns the entry with this seq, or null if there is none. It is linearizable by default, but needs no
-   * master for an entry that a node knows to be committed. Given a receipt, the call waits until a node shows
-   * that very entry, by default for 10 s.
+   * Returns the entry with this seq, or null if there is none. It is linearizable by default. Given a
+   * receipt, the call needs no master, and waits until a node holds that very entry, by default for 10 s.
    * @throws RefusedError `other-history` if the receipt's entry was lost, or `trimmed` if the entry was
    * trimmed
    */
@@ -349,14 +348,11 @@ export class RlogClient {
     const { signal, timeoutMs } = checked('get', options, GET);
     if (typeof entry === 'object') return this.session().get(entry, options);
     const consistency = consistencyOf(options);
-    const since = performance.now();
-    const guards = guardsOf(this.nodes, consistency);
-    const found = await entryAtAnyNode(this.router, entry, consistency, { ...guards, signal, timeoutMs });
-    if (found !== 'undecided') return found;
-    const leftMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
+    // No log has an entry 0, and `GET /messages` would refuse such a seq instead of finding nothing.
+    const mayExist = Number.isSafeInteger(entry) && entry >= 1;
+    if (!consistency.committed || !mayExist) return heldEntry(this.router, entry, { signal, timeoutMs });
     // A restricted grant may read one entry by its seq in this form too.
-    for await (const each of this.read({ ...consistency, from: entry, limit: 1, signal, timeoutMs: leftMs }))
-      return each;
+    for await (const found of this.read({ ...consistency, from: entry, limit: 1, signal, timeoutMs })) return found;
     return null;
   }
 
@@ -467,16 +463,24 @@ export class RlogClient {
     required: readonly Position[],
     iteration: Iteration,
   ): AsyncGenerator<Entry, void> {
-    const consistency = consistencyOf(checked('read', options, READ), required.length > 0);
-    const hasPosition = options.minSeq !== undefined || required.some(({ seq }) => seq > 0);
-    const guards = guardsOf(this.nodes, { ...consistency, hasPosition });
+    const asked = consistencyOf(checked('read', options, READ), required.length > 0);
+    const { minSeq = 0 } = options;
+    const requiredSeq = Math.max(this.own.positionOf(minSeq).seq, ...required.map(({ seq }) => seq));
+    // No request selects the committed entries plus the required ones. So such a read asks for all that the node
+    // holds, and drops the others below.
+    const isBounded = requiredSeq > 0 && showsRequired(options, asked);
+    const consistency = isBounded ? { ...asked, committed: false } : asked;
+    const guards = guardsOf(this.nodes, { ...consistency, hasPosition: requiredSeq > 0 });
     try {
       const read = this.rangeOf({ ...withPositionsDefault(options), ...consistency, ...guards }, required);
       const batches = read.canGather ? await read.gather(this.gathered, iteration) : read.batches(iteration);
       for await (const batch of batches) {
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
-          yield entry;
+          const end = isBounded ? Math.max(read.commit, requiredSeq) : entry.seq;
+          if (entry.seq <= end) yield entry;
+          else if (options.order !== 'desc') return;
+          else return yield* this.entriesOf({ ...options, from: end }, required, iteration);
         }
       }
     } catch (error) {

@@ -124,8 +124,8 @@ for (const [release, describeIf, distOf] of RELEASES) {
           await expectUnconfirmed(log, receipt, /not known to be committed/);
           expect(await read(log, { stream, linearizable: false })).toEqual([]);
           expect(await read(log, { stream, committed: false })).toEqual(['1']);
-          await expect(log.get(receipt, { timeoutMs: 100 })).rejects.toThrow('pass committed: false');
-          expect(await log.get(receipt, { committed: false })).toMatchObject({ message: '1' });
+          await expect(log.get(receipt, { committed: true, timeoutMs: 100 })).rejects.toThrow('pass committed: false');
+          expect(await log.get(receipt)).toMatchObject({ message: '1' });
           const store = getRlogEventStore(log, { timeoutMs: 100 });
           for (const call of [() => store.readStream(stream), () => store.streamExists(stream)])
             await expect(call()).rejects.toThrow(/not known to be committed[^.]*$/);
@@ -174,7 +174,7 @@ for (const [release, describeIf, distOf] of RELEASES) {
         const secondaries = cluster.secondaryIds.map((id) => cluster.node(id));
         const log = clientOf(cluster.nodes, { retryMs: 1_000 });
         const old = await log.append('old', { w: 'all' });
-        for (const node of secondaries) await clientOf([node]).get(old);
+        for (const node of secondaries) await clientOf([node]).get(old, { committed: true });
         const absent = { seq: 9, stream: 'absent' };
 
         master.process.signal('SIGSTOP');
@@ -191,11 +191,12 @@ for (const [release, describeIf, distOf] of RELEASES) {
         await master.kill();
         await expectUnconfirmed(log, { ...absent, stream: 'order' }, /does not answer|\(503\)/);
         await expectUnconfirmed(clientOf([secondaries[0]], { retryMs: 1_000 }), absent, /does not answer|\(503\)/);
-        expect(await log.get(old.seq)).toMatchObject({ message: 'old' });
+        expect(await log.get(old.seq, { linearizable: false })).toMatchObject({ message: 'old' });
         expect(await read(log, { limit: 1, linearizable: false })).toEqual(['old']);
         expect(await read(log, { limit: 1, minSeq: old })).toEqual(['old']);
         expect(await read(log, { stream: 'order', committed: false })).toEqual(['paid']);
-        expect(await log.get(receipt, { committed: false })).toMatchObject({ message: 'paid' });
+        expect(await log.get(receipt)).toMatchObject({ message: 'paid' });
+        expect(await read(log, { minSeq: receipt })).toEqual(['old', 'paid']);
       }),
     );
 
@@ -283,28 +284,28 @@ test.each([
     const master = await cluster.start();
     const log = clientOf(cluster.nodes, { retryMs: 'handlerTimeoutMs' in options ? 30_000 : 1_000 });
     const { seq } = await log.append('referenced', { w: 'all' });
-    const input = await log.append(`${seq}`, { stream: 'in', w: 'all' });
-    for (const node of cluster.nodes) await clientOf([node]).get(input);
-    const found: string[] = [];
+    await log.append(`${seq}`, { stream: 'in', w: 'all' });
+    let calls = 0;
     const consumer = log.consume(
       'reader',
       { ...options, stream: 'in', onWarning: () => undefined },
       async ([entry]) => {
-        if (found.length === 0) await master.kill();
-        found.push((await log.get(Number(entry.message))).message);
-        const absent = await log.get(99).catch((cause) => Promise.reject(new Error('the lookup failed', { cause })));
-        return [{ stream: 'out', message: String(absent) }];
+        calls += 1;
+        if (calls === 1) await master.kill();
+        const { message } = await log
+          .get(Number(entry.message))
+          .catch((cause) => Promise.reject(new Error('the lookup failed', { cause })));
+        return [{ stream: 'out', message }];
       },
     );
     await Promise.race([
       consumer.done,
-      eventually('four calls', () => expect(found.length).toBeGreaterThan(3), { withinMs: 60_000 }),
+      eventually('four calls', () => expect(calls).toBeGreaterThan(3), { withinMs: 60_000 }),
     ]);
     await cluster.ready(await cluster.startMaster({ HTTP_PORT: new URL(master.url).port }));
     await consumer.caughtUp();
     await consumer.stop();
-    expect(new Set(found)).toEqual(new Set(['referenced']));
-    expect([await read(log, { stream: 'out' }), await read(log, { stream: 'parked' })]).toEqual([['null'], []]);
+    expect([await read(log, { stream: 'out' }), await read(log, { stream: 'parked' })]).toEqual([['referenced'], []]);
   })(),
 );
 

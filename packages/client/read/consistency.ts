@@ -22,7 +22,8 @@ export interface ConsistencyOptions {
   readonly linearizable?: boolean | undefined;
   /**
    * If false, the result also has the uncommitted entries that the node holds, which a failover can discard.
-   * The default is true, and `linearizable: true` implies it.
+   * The default is true, and `linearizable: true` implies it. Without this option, `stream` and `prefix`, a
+   * read with `minSeq` or in a session also shows the uncommitted entries up to the one that it waits for.
    */
   readonly committed?: boolean | undefined;
 }
@@ -49,6 +50,18 @@ export function consistencyOf(
   if (typeof committed !== 'boolean') throw notBoolean('committed', committed);
   if (typeof linearizable !== 'boolean') throw notBoolean('linearizable', linearizable);
   return { linearizable, committed: committed || linearizable };
+}
+
+/**
+ * Whether a read with `minSeq` or in a session also shows uncommitted entries, up to the one that it
+ * requires. It then needs no master to learn of their commit. Streams are read as committed, because a
+ * failover can give an uncommitted version to another entry.
+ */
+export function showsRequired(
+  { committed, stream, prefix }: ConsistencyOptions & { readonly stream?: unknown; readonly prefix?: unknown },
+  { linearizable }: Consistency,
+): boolean {
+  return !linearizable && (committed ?? stream ?? prefix) === undefined;
 }
 
 function notBoolean(name: string, value: unknown): TypeError {

@@ -109,6 +109,8 @@ interface Progress {
 export class RangeRead {
   /** The last seq of the log that the read covers, whatever its filter; 0 until a node has answered. */
   end = 0;
+  /** The commit of the node that has answered first. */
+  commit = 0;
   /** The node's first retained seq. */
   first = 1;
   /** The version of `stream` at `end`. It is null until a node has answered, and without `stream`. */
@@ -358,6 +360,7 @@ export class RangeRead {
     this.version = version === null ? null : Number(version);
     this.token = reply.headers.get('Rlog-Position');
     this.first = Number(reply.headers.get('Rlog-First') ?? 1);
+    this.commit = Number(reply.headers.get('Rlog-Commit'));
     this.end = numberIn(reply, this.committed ? 'Rlog-Commit' : 'Rlog-Head');
     return this.end;
   }

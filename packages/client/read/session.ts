@@ -80,7 +80,7 @@ export class Session {
 
   /**
    * Reads as the client's `read()` does, once a node shows everything that the session has seen, and `minSeq`
-   * if it is given. The read needs no master, and shows committed entries. `timeoutMs` defaults to 10,000.
+   * if it is given. The read needs no master. `timeoutMs` defaults to 10,000.
    * @throws TimeoutError if no node shows those entries in time
    * @throws RefusedError `other-history` if a failover has discarded one of them
    */

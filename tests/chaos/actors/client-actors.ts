@@ -66,7 +66,7 @@ export const SESSION: Actor = {
     const [placement] = (await append(parts, write, session)).placements ?? [];
     if (placement === undefined) return;
     await journal.record({ actor, operation: 'session.get', awaited: placement }, async (told) => {
-      const entry = await session.get(placement.seq, random.pick([{}, { committed: false }]));
+      const entry = await session.get(placement.seq, random.pick([{}, { committed: true }]));
       told.readBack = { written: placement.message, read: entry?.message ?? null };
     });
   },

@@ -11,7 +11,6 @@ afterEach(() => jest.useRealTimers());
 const STATE = { 'Rlog-First': '1', 'Rlog-Head': '0', 'Rlog-Commit': '0', 'Rlog-Count': '0', 'Rlog-Next': '0' };
 const ENTRY = { seq: 1, epoch: 1, id: 'a', message: 'm' };
 const queryOf = ({ url }) => new URL(url).searchParams;
-const isEntryRoute = ({ url }) => new URL(url).pathname.startsWith('/messages/');
 
 const READS = Object.entries({
   read: (log, options) => all(log.read(options)),
@@ -86,7 +85,7 @@ describe.each([
     ['holds each request, and then lacks a quorum', () => delayed(7_000, refusal('recovering', 503)), '(503)'],
     ['cannot commit', uncommitted, 'entry 2 is not committed'],
   ])('if the master %s', async (_, answer, cause) => {
-    const respond = () => (isEntryRoute(sent.at(-1)) ? refusal('not-found', 404) : answer(sent.at(-1)));
+    const respond = () => answer(sent.at(-1));
     const { log, sent } = connect(respond, { retryMs: 20_000, ...(answer === never && { probe: never }) });
     const call = run(log);
     expect(await endWithin(17_000, call)).toBe('open');
@@ -129,35 +128,23 @@ test.each([
   ['lacks', 1, false],
 ])('a read names committed: false only if it may help (the node %s the entry)', async (_, head, isNamed) => {
   const { log } = connect(() => Response.json({ type: '/problems/not-yet-visible', head, minSeq: 2 }, { status: 504 }));
-  const error = await endWithin(2_000, all(log.read({ minSeq: 2, timeoutMs: 0 })));
+  const error = await endWithin(2_000, all(log.read({ stream: 's', minSeq: 2, timeoutMs: 0 })));
   expect([error.name, error.message.includes('pass committed: false')]).toEqual(['TimeoutError', isNamed]);
 });
 
 describe('get(seq)', () => {
   test('fails after retryMs at a live node that never answers', async () => {
-    const error = await endWithin(20_100, connect(never, { retryMs: 20_000 }).log.get(1));
+    const error = await endWithin(21_300, connect(never, { retryMs: 20_000 }).log.get(1));
     expect(error).toMatchObject({ name: 'TimeoutError', unconfirmed: true });
   });
 
-  const shown = (headers) => () => Response.json(ENTRY, { headers });
   test.each([
-    ['a committed entry', shown({ 'Rlog-Commit': '1' }), {}, ENTRY],
-    ['a committed entry without a master', shown({ 'Rlog-Commit': '1', 'Rlog-Stale': 'no-master' }), {}, ENTRY],
-    ['an entry of a log that differs', shown({ 'Rlog-Commit': '1', 'Rlog-Stale': 'differs' }), {}, 'linearizable'],
-    ['an entry of a removed node', shown({ 'Rlog-Commit': '1', 'Rlog-Stale': 'removed' }), {}, 'linearizable'],
-    ['an uncommitted entry', shown({ 'Rlog-Commit': '0' }), {}, 'linearizable'],
-    ['an entry without headers', shown({}), {}, 'linearizable'],
-    ['no entry', () => refusal('not-found', 404), {}, 'linearizable'],
-    ['an entry outside the grant', () => refusal('not-permitted', 403), {}, 'linearizable'],
-    ['an uncommitted entry', shown({ 'Rlog-Commit': '0' }), { linearizable: false }, 'committed'],
-    ['no entry', () => refusal('not-found', 404), { linearizable: false }, null],
-    ['an uncommitted entry', shown({ 'Rlog-Commit': '0' }), { committed: false }, ENTRY],
-  ])('at a node that shows %s (row %#)', async (_, first, options, expected) => {
-    const answer = () => (isEntryRoute(sent.at(-1)) ? first() : new Response('', { headers: STATE }));
-    const { log, sent } = connect(answer);
-    const result = await endWithin(3_000, log.get(1, options));
-    const second = sent.find((request) => queryOf(request).get('from') === '1');
-    if (typeof expected !== 'string') expect([result, second]).toEqual([expected, undefined]);
-    else expect([result, queryOf(second).has('linearizable')]).toEqual([null, expected === 'linearizable']);
+    [{}, '/messages?from=1&limit=1&linearizable=true'],
+    [{ linearizable: false }, '/messages?from=1&limit=1&committed=true'],
+    [{ committed: false }, '/messages/1'],
+  ])('with %j makes the one request %s', async (options, path) => {
+    const { log, sent } = connect(() => new Response(path.includes('?') ? '' : 'null', { headers: STATE }));
+    expect(await endWithin(10, log.get(1, options))).toBeNull();
+    expect(sent.map(({ url }) => url.replace(/&timeoutMs=\d+/, ''))).toEqual([expect.stringContaining(path)]);
   });
 });

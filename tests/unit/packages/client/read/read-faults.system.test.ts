@@ -222,13 +222,39 @@ describe('a session', () => {
   });
 });
 
+describe('a read with a position, at a node that holds 5 entries and knows 2 to be committed', () => {
+  beforeEach(() => moveHeads(5, 2));
+
+  it.each([
+    [{ minSeq: 1 }, [1, 2]],
+    [{ minSeq: 3 }, [1, 2, 3]],
+    [{ minSeq: 3, from: 4 }, []],
+    [{ minSeq: 3, from: 2, limit: 3 }, [2, 3]],
+    [{ minSeq: 3, positions: false }, [1, 2, 3]],
+    [{ minSeq: 1, order: 'desc' }, [2, 1]],
+    [{ minSeq: 3, order: 'desc', limit: 2 }, [3, 2]],
+    [{ minSeq: 3, committed: false }, [1, 2, 3, 4, 5]],
+  ])('shows for %j the entries %j', async ({ minSeq, ...options }, seqs) => {
+    expect(await seqsOf(connect().read({ minSeq, ...options }))).toEqual(seqs);
+    const session = connect().session();
+    session.saw(minSeq);
+    expect(await seqsOf(session.read(options))).toEqual(seqs);
+  });
+
+  it('waits for the commit with committed: true', async () => {
+    const read = connect().read({ minSeq: 3, committed: true, timeoutMs: 50 });
+    await expect(seqsOf(read)).rejects.toThrow('pass committed: false');
+  });
+});
+
 describe.each(['removed', 'no-master'] as const)('a stale node (%s)', (stale) => {
   it('is left by reads', async () => {
     a.reader.stale = stale;
     b.reader.moveHead(2);
     expect(await seqsOf(connect().read(AT_ANY_NODE))).toEqual([1, 2]);
     expect(await seqsOf(connect().read({ minSeq: 2 }))).toEqual([1, 2]);
-    expect(await connect().get(2)).toMatchObject({ seq: 2 });
+    for (const options of [AT_ANY_NODE, { committed: false }])
+      expect(await connect().get(2, options)).toMatchObject({ seq: 2 });
   });
 
   it('is left by a tail that follows it', async () => {
