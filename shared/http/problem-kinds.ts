@@ -328,13 +328,14 @@ export const PROBLEM_KINDS = {
     meaning:
       'An append needs a majority of the nodes and of the voters. "missing" names the unreachable nodes; a node that is back with a new store has no vote yet.',
     stored: SEE_STORED_FIELD,
-    remedy: 'Start the missing nodes. If a majority has lost its stores, "detail" asks for a force. Reads still work.',
+    remedy:
+      'Start the missing nodes. If a majority has lost its stores, "detail" asks for a force. Reads that are not linearizable still work.',
   },
   recovering: {
     name: 'recovering',
     status: 503,
-    title: 'The master is starting or recovering',
-    meaning: 'The master is being elected, or is catching up.',
+    title: 'The master is recovering or unconfirmed',
+    meaning: 'The master is being elected, is catching up, or has too few answers to confirm that it leads.',
     stored: SEE_STORED_FIELD,
     remedy: 'Retry after "Retry-After". If it persists, "waitingFor" in /health names the cause.',
   },

@@ -107,6 +107,6 @@ export function warnOfUncommitted({ name, health }: SeenNode, lastSeq: number, {
   const held = Number(health?.applied ?? health?.head);
   if (held > lastSeq)
     host.printToStderr(
-      `rlog: warning: the copy leaves out entries ${lastSeq + 1} to ${held}, which ${name} holds but does not know to be committed. rlog list --uncommitted --json prints them, and rlog force recovers them.`,
+      `rlog: warning: the copy leaves out entries ${lastSeq + 1} to ${held}, which ${name} holds but does not know to be committed. rlog list --uncommitted --json prints them. To include them, start the other nodes and copy again. If those are lost, rlog force recovers them.`,
     );
 }

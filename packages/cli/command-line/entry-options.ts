@@ -47,11 +47,7 @@ export const HEADER_FILTER = option('NAME=VALUE', 'only the entries with this he
   separator: SEPARATOR,
 });
 
-export const STREAM_FILTER = selector(
-  'NAME',
-  'only the committed entries of this stream',
-  checkedField(streamNameFault),
-);
+export const STREAM_FILTER = selector('NAME', 'only the entries of this stream', checkedField(streamNameFault));
 
 export const streamsField = settingField<readonly string[] | null>((text) => {
   const names = text.split(SEPARATOR);

@@ -71,5 +71,5 @@ export function doubtOf(mode: ReadMode): string {
   if (isLinearizable(mode)) return '';
   return mode.committed === false
     ? ' at the node that answered, which may be behind'
-    : ' as far as the node that answered knows; it may be behind';
+    : ' among the entries that the node knows to be committed; it may be behind';
 }

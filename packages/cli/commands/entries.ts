@@ -8,7 +8,7 @@ import { isErased } from '#protocol/entry';
 import { writerOf } from '#protocol/writer';
 import { type Context, defineCommand, given, type Local, numberField } from '../command-line/command';
 import { entryIn, IDENTITY } from '../command-line/entry-ref';
-import { doubtOf, modeIn, READ_OPTIONS, readyMode, STALE } from '../command-line/read-mode';
+import { doubtOf, isLinearizable, modeIn, READ_OPTIONS, readyMode, STALE } from '../command-line/read-mode';
 import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../command-line/selection';
 import { EXIT, WrongUse } from '../io/outcome';
 import { inOneLine, notify } from '../io/output';
@@ -65,7 +65,7 @@ export const GET = defineCommand(
     synopsis: ['rlog get SEQ [options]'],
     options: { ...IDENTITY, ...READ_OPTIONS },
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
-    notes: 'Exit code 1: there is no such entry.\n\nExample:\n  rlog get 7 --json',
+    notes: 'Exit code 1: there is no such entry, or the read was not confirmed.\n\nExample:\n  rlog get 7 --json',
   }),
   async ({ values, operands }, context) => {
     const { host, log, output } = context;
@@ -101,7 +101,7 @@ export const TAIL = defineCommand(
       ...SELECTION_OPTIONS,
       ...READ_OPTIONS,
     },
-    notes: `-f follows any node, and needs no master. With --uncommitted, a failover can truncate entries that
+    notes: `-f follows any node, and is never linearizable. With --uncommitted, a failover can truncate entries that
 were shown. Standard error then names the first truncated seq, and the new entries follow. With
 --json, standard output gets a line like {"type":"reset","from":5}.
 
@@ -175,7 +175,10 @@ async function explainGaps(selection: Selection, count: number, context: Context
     if (count > 0) return;
     const { version, firstVersion } = await log.streamInfo(stream, { linearizable, committed });
     if (version === 0)
-      notify(context, `there is no stream "${stream}"${doubtOf(selection)}; rlog streams lists those that exist`);
+      notify(
+        context,
+        `there is no stream "${stream}"${doubtOf(selection)}; rlog streams${isLinearizable(selection) ? '' : ' --allow-stale'} lists those that exist`,
+      );
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
   } else if ((from ?? fromTime) === undefined && isSearch(selection)) {
     const { first = 1 } = await log.health();

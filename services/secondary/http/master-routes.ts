@@ -64,7 +64,7 @@ function sendElsewhere(ctx: Context, master: string | null): Promise<void> {
  */
 export function masterOrNone(master: string | null, request: Pick<Context, 'url' | 'req'>): Problem {
   if (master === null) {
-    const detail = 'this node is a secondary and has no contact with a master: retry once one is elected';
+    const detail = 'this node is a secondary and has no contact with a master: retry once one is back or elected';
     const headers = { 'Retry-After': String(RETRY_AFTER_S) };
     return { kind: PROBLEM_KINDS.noMaster, detail, members: { stored: false }, headers };
   }

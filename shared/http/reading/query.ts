@@ -82,7 +82,9 @@ export const READING_QUERY = z.strictObject({
   timeoutMs: wholeNumber(0).nullable().default(null).describe('Timeout of that wait in milliseconds.'),
   linearizable: booleanParameter
     .default(false)
-    .describe('At the master: every entry that was acknowledged before the request, and only committed ones.'),
+    .describe(
+      'At the master, once a majority confirms it: only committed entries, and all that were acknowledged before the request unless a failover has discarded them.',
+    ),
   /** Null means the log of this node's master, so a foreign node refuses the read. */
   log: logField.nullable().default(null).describe('The log to read, by its id or its whole identity.'),
 });
