@@ -81,7 +81,7 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     does: 'How many tails a node serves at once. The same number limits its reads and, separately, the requests that wait, such as a read that waits for a seq. Further requests get 503 `overloaded`. The client may send a second copy of a request that waits, so allow two requests for each such call.',
   },
   MAX_READ_BYTES: {
-    does: 'How much response data may wait for [slow readers](../limits.md#slow-readers). Half as much again is kept for faster readers. Tails have the same amounts to themselves.',
+    does: 'How much response data may wait for [slow readers](../limits.md#slow-readers). Another three eighths of it are kept for faster readers. Tails have the same amounts to themselves.',
     unit: 'bytes',
   },
   MAX_WAIT_MS: { does: 'Longest wait for a seq or for the replication of an entry.', unit: 'ms' },

@@ -4,13 +4,18 @@
  *
  * - The *safe* pool has `MAX_READ_BYTES`. A place there is never taken away, so slow readers get through
  *   their entries.
- * - The *trial* pool has half as much. It is closed to readers that are known to be slow, so they keep no
+ * - The *trial* pool is smaller, and closed to readers that are known to be slow, so they keep no
  *   fast reader waiting. A new reader may turn out to be slow too. If another reader needs its place, it is
  *   disconnected.
  *
  * Readers without a place wait in two queues: the slow ones, and the others. holder.ts tells them apart.
  */
 
+/**
+ * The size of the trial pool, as a share of the safe one. With more, `MAX_READERS` stalled queries and as
+ * many tails take a node past the 512 MiB that Compose gives it.
+ */
+const TRIAL_SHARE = 3 / 8;
 /** After this wait, a reader that is not known to be slow takes the place of the oldest chunk on trial. */
 const PATIENCE_MS = 2_000;
 /**
@@ -71,7 +76,7 @@ export class HeldBytes {
 
   constructor(readBytesMax: number) {
     this.safe = new Pool(readBytesMax);
-    this.trial = new Pool(readBytesMax / 2);
+    this.trial = new Pool(readBytesMax * TRIAL_SHARE);
   }
 
   get bytes(): number {

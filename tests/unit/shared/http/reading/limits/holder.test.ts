@@ -73,7 +73,7 @@ describe.each([
     crowdOf(count / 2, rate);
     runFor(seconds);
     const fast = early ?? new Reader(FAST, 60);
-    runFor(count < 1_000 ? 5 : 8);
+    runFor(count < 1_000 ? 5 : 11);
     expect([fast.chunks, fast.cuts]).toEqual([60, 0]);
   });
 
@@ -89,7 +89,7 @@ describe.each([
     const crowd = crowdOf(count, rate);
     runFor(61);
     expect(total(crowd, 'chunks')).toBeGreaterThanOrEqual(Math.floor(BYTES_MAX / MB) * Math.floor((60 * rate) / MB));
-    expect(heldMax).toBeLessThanOrEqual(1.5 * BYTES_MAX);
+    expect(heldMax).toBeLessThanOrEqual(1.375 * BYTES_MAX);
   });
 
   test('each of them gets its entries in the end, and then nothing is held', () => {
