@@ -132,7 +132,7 @@ for (const [release, describeIf, distOf] of RELEASES) {
           const held = log.tail({ from: receipt.seq, committed: false });
           expect((await held.next()).value).toMatchObject({ entry: { message: '1' } });
           await held.return();
-          expect(await Promise.race([next, 'waits'])).toBe('waits');
+          expect(await Promise.race([next, Promise.resolve('waits')])).toBe('waits');
         });
         expect((await next).value).toMatchObject({ entry: { message: '1' } });
         await tail.return();

@@ -4,9 +4,8 @@
  *
  * - The *safe* pool has `MAX_READ_BYTES`. A place there is never taken away, so slow readers get through
  *   their entries.
- * - The *trial* pool is smaller, and closed to readers that are known to be slow, so they keep no
- *   fast reader waiting. A new reader may turn out to be slow too. If another reader needs its place, it is
- *   disconnected.
+ * - The *trial* pool is smaller, and closed to readers that are known to be slow, so they keep no fast reader
+ *   waiting. A new reader may turn out to be slow too. If another reader needs its place, it is disconnected.
  *
  * Readers without a place wait in two queues: the slow ones, and the others. holder.ts tells them apart.
  */
