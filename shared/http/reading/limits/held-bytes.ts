@@ -11,8 +11,8 @@
  */
 
 /**
- * The size of the trial pool, as a share of the safe one. With more, `MAX_READERS` stalled queries and as
- * many tails take a node past the 512 MiB that Compose gives it.
+ * The size of the trial pool, as a share of the safe one. A larger pool tries out more newcomers at once, but
+ * raises the node's peak memory, which the benchmark's row `crowds` measures.
  */
 const TRIAL_SHARE = 3 / 8;
 /** After this wait, a reader that is not known to be slow takes the place of the oldest chunk on trial. */
