@@ -13,7 +13,7 @@ const untilStale = (node: RealNode, reason: string) =>
   });
 
 it(
-  'a slow reader gets every entry, readers leave a removed node, and the last secondary serves reads',
+  'a slow reader gets every entry, readers leave a removed node, and the last secondary serves stale reads',
   onCluster({ env: { STALLED_AFTER_MS: '1000' } }, async (cluster) => {
     const master = await cluster.start();
     const [first, second] = [cluster.node('secondary-1'), cluster.node('secondary-2')];
@@ -39,9 +39,14 @@ it(
     expect((await tail.next()).value).toMatchObject({ entry: { message: 'later' } });
     await tail.return();
 
+    await eventually('the last secondary knows of the commit', async () => {
+      expect(await clientOf(second).get(seq, { linearizable: false })).not.toBeNull();
+    });
     await master.kill();
     await untilStale(second, 'no-master');
-    expect(await clientOf(first, master, second).get(seq)).toMatchObject({ message: 'later' });
+    const reader = new RlogClient({ urls: [first.url, master.url, second.url], retryMs: 500 });
+    await expect(reader.get(seq)).rejects.toThrow('linearizable: false');
+    expect(await reader.get(seq, { linearizable: false })).toMatchObject({ message: 'later' });
   }),
 );
 
