@@ -133,3 +133,22 @@ it(
     await master.process.line('the step', ({ event, seq }) => event === 'clock.stepped-back' && seq === 2);
   }),
 );
+
+it(
+  'entries whose repeated ts is ahead of the clock still expire under RETENTION_AGE',
+  onCluster(ALONE, async (cluster) => {
+    shiftClocks(50 * MINUTE_MS);
+    const early = await cluster.start();
+    await write(cluster, 1);
+    const ts = (await early.entries())[0]?.ts;
+    await early.kill();
+    shiftClocks(0);
+    await cluster.ready(await cluster.startMaster({ RETENTION_AGE: '15s' }));
+    await write(cluster, 2);
+    const stamps = async () => (await all(clientOf(cluster).read())).map((entry) => entry.ts);
+    expect(await stamps()).toEqual([ts, ts, ts]);
+    await eventually('all entries have expired', async () => expect(await stamps()).toEqual([]), {
+      withinMs: MINUTE_MS,
+    });
+  }),
+);
