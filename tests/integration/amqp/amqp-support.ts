@@ -282,7 +282,8 @@ export class Operator {
     const authorization = `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
     const answer = await fetch(`${origin}${path}`, {
       method,
-      headers: { authorization },
+      // A reused connection may be one that the broker has just closed as idle.
+      headers: { authorization, connection: 'close' },
       signal: AbortSignal.timeout(30_000),
     });
     if (!answer.ok && answer.status !== 404) throw new Error(`${method} ${path}: ${answer.status}`);

@@ -87,7 +87,8 @@ export class ManagementApi {
   }
 
   private request(method: string, path: string, body?: unknown): Promise<Response> {
-    const headers = { authorization: this.authorization, 'content-type': 'application/json' };
+    // The broker closes an idle connection after 5 s, which a busy test may notice only after reusing it.
+    const headers = { authorization: this.authorization, 'content-type': 'application/json', connection: 'close' };
     const options = { method, headers, signal: AbortSignal.timeout(ANSWER_MS) };
     return fetch(
       `${this.origin}/api/${path}`,
