@@ -44,9 +44,9 @@ it(
     });
     await master.kill();
     await untilStale(second, 'no-master');
-    const reader = new RlogClient({ urls: [first.url, master.url, second.url], retryMs: 500 });
-    await expect(reader.get(seq)).rejects.toThrow('linearizable: false');
-    expect(await reader.get(seq, { linearizable: false })).toMatchObject({ message: 'later' });
+    const impatient = new RlogClient({ urls: [first.url, master.url, second.url], retryMs: 500 });
+    await expect(impatient.get(seq)).rejects.toThrow('linearizable: false');
+    expect(await clientOf(first, master, second).get(seq, { linearizable: false })).toMatchObject({ message: 'later' });
   }),
 );
 
