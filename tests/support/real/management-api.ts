@@ -87,7 +87,7 @@ export class ManagementApi {
   }
 
   private request(method: string, path: string, body?: unknown): Promise<Response> {
-    // The broker closes an idle connection after 5 s, which a busy test may notice only after reusing it.
+    // A reused connection may be one that the broker has just closed as idle.
     const headers = { authorization: this.authorization, 'content-type': 'application/json', connection: 'close' };
     const options = { method, headers, signal: AbortSignal.timeout(ANSWER_MS) };
     return fetch(
