@@ -13,7 +13,7 @@
 ARG NODE_IMAGE=default-base
 
 # Dependabot updates only a literal FROM. BuildKit does not pull this stage when NODE_IMAGE names another image.
-FROM node:24-slim AS default-base
+FROM node:26-slim AS default-base
 
 # ---- the packages that run. Their install scripts are not needed: no dependency compiles anything.
 FROM ${NODE_IMAGE} AS packages

@@ -1,10 +1,11 @@
-# Stands in for node:24-slim where no registry can be reached. It follows the Dockerfile of nodejs/docker-node: Node's own build in
+# Stands in for node:26-slim where no registry can be reached. It follows the Dockerfile of nodejs/docker-node: Node's own build in
 # /usr/local, the user `node`, and neither tini nor other tools.
 #
 # What still differs: Debian testing instead of a stable release; this machine's npm and CA certificates; no yarn, corepack or
 # headers; and no entry point, which our image replaces.
 ARG BASE
 FROM ${BASE}
+RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/*
 RUN useradd --uid 1000 --user-group --create-home --shell /bin/bash node
 COPY --chmod=755 node /usr/local/bin/node
 COPY npm /usr/local/lib/node_modules/npm

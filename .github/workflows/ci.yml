@@ -19,12 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [24]
         stage: [quick, pure, integration, compose, hosts]
-        include:
-          - { node: 20, stage: quick }
-          - { node: 22, stage: quick }
-          - { node: 26, stage: quick }
     steps:
       - uses: actions/checkout@v6
         with:
@@ -32,7 +27,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       # Without root, .ci/run can neither refresh apt's lists nor install these packages, and would skip
       # tests.

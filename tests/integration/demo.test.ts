@@ -21,8 +21,8 @@ afterEach(() => {
   expect(left).toEqual([]);
 });
 
-function demo(args: readonly string[], env = {}, node = process.execPath) {
-  const child = spawn(node, [join(ROOT, 'dist/packages/cli/main.js'), 'demo', ...args], {
+function demo(args: readonly string[], env = {}) {
+  const child = spawn(process.execPath, [join(ROOT, 'dist/packages/cli/main.js'), 'demo', ...args], {
     cwd: folder,
     env: { ...process.env, TMPDIR: folder, AMQP_URL: brokerUrl(), ...env },
   });
@@ -92,16 +92,14 @@ it('names the steps when one is misspelt', async () => {
   });
 });
 
-const RUNTIMES = process.env.RLOG_TEST_RUNTIMES;
-
-(RUNTIMES ? it : it.skip)('the demo bypasses the proxy of NODE_USE_ENV_PROXY (needs RLOG_TEST_RUNTIMES)', async () => {
+it('the demo bypasses the proxy of NODE_USE_ENV_PROXY', async () => {
   const connected = jest.fn((socket) => socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n'));
   const proxy = createServer(connected).listen(0, '127.0.0.1');
   await once(proxy, 'listening');
   try {
     const http_proxy = `http://127.0.0.1:${proxy.address().port}`;
     const env = { NODE_USE_ENV_PROXY: '1', http_proxy, no_proxy: undefined, NO_PROXY: 'intranet.example' };
-    const { ended } = demo(['echo', 'retry'], env, join(RUNTIMES, 'node_modules/node-24/bin/node'));
+    const { ended } = demo(['echo', 'retry'], env);
     expect(await ended).toMatchObject({ code: 0 });
     expect(connected).not.toHaveBeenCalled();
   } finally {

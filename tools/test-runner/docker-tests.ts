@@ -18,7 +18,7 @@ const DOWN_MS_MAX = 120_000;
  * The base images of Dockerfile and rabbitmq/Dockerfile: present or pullable, else nothing can be
  * built.
  */
-const BASE_IMAGES = ['node:24-slim', 'rabbitmq:4.4-management'];
+const BASE_IMAGES = ['node:26-slim', 'rabbitmq:4.4-management'];
 
 /**
  * Of every compose project of the tests (tests/support/compose/project.ts), followed by a part of

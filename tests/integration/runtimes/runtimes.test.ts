@@ -53,34 +53,26 @@ async function run(program: string, args: string[], variables = {}) {
 const runHedged = (program: string, flags: string[] = []) =>
   behindLosingGateway(log.urls[0], (url) => run(program, [...flags, join(__dirname, 'hedge.mjs'), url]));
 
-const runIn = (node: string, SURROUNDINGS: string) =>
-  run(node, ['--require', join(__dirname, 'surroundings.cjs'), TOUR], { SURROUNDINGS });
+const runIn = (SURROUNDINGS: string) =>
+  run(process.execPath, ['--require', join(__dirname, 'surroundings.cjs'), TOUR], { SURROUNDINGS });
 
-describe.each([
-  ['this Node', process.execPath, test],
-  ['Node 22', installed('node-22/bin/node'), testInstalled],
-  ['Node 24', installed('node-24/bin/node'), testInstalled],
-  ['the newest Node', installed('node-newest/bin/node'), testInstalled],
-])('on %s', (_, node, testHere) => {
-  testHere('silent requests are hedged', async () => {
-    expect(await runHedged(node)).toEqual([{ version: 1 }]);
-  });
+test('silent requests are hedged', async () => {
+  expect(await runHedged(process.execPath)).toEqual([{ version: 1 }]);
+});
 
-  testHere.each([
-    ['touched-fetch fake-timers', 'node:http'],
-    ['dispatcher', 'undici'],
-  ])('with %s, the tour uses %s', async (surroundings, transport) => {
-    expect(await runIn(node, surroundings)).toEqual([SEEN, { transports: [transport] }]);
-  });
+test.each([
+  ['touched-fetch fake-timers', 'node:http'],
+  ['dispatcher', 'undici'],
+])('with %s, the tour uses %s', async (surroundings, transport) => {
+  expect(await runIn(surroundings)).toEqual([SEEN, { transports: [transport] }]);
 });
 
 testInstalled.each([
-  ['this Node', 'traced', 'node:http', process.execPath],
-  ['this Node', 'traced patched-fetch', 'undici', process.execPath],
-  ['the newest Node', 'traced', 'node:http', installed('node-newest/bin/node')],
-])('on %s, %s, the requests of %s have OpenTelemetry spans', async (_, surroundings, transport, node) => {
+  ['traced', 'node:http'],
+  ['traced patched-fetch', 'undici'],
+])('%s, the requests of %s have OpenTelemetry spans', async (surroundings, transport) => {
   const traced = expect.arrayContaining(['GET', 'POST']);
-  expect(await runIn(node, surroundings)).toEqual([SEEN, { transports: [transport], traced }]);
+  expect(await runIn(surroundings)).toEqual([SEEN, { transports: [transport], traced }]);
 });
 
 testInstalled.each([

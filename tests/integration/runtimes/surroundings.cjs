@@ -20,7 +20,7 @@ const SET_UP = {
     setGlobalDispatcher(new Agent({ connections: 16 }));
   },
   traced: () => {
-    const { NodeTracerProvider, SimpleSpanProcessor } = installed('@opentelemetry/sdk-trace-node');
+    const { SimpleSpanProcessor, TracerProvider } = installed('@opentelemetry/sdk-trace');
     const { HttpInstrumentation } = installed('@opentelemetry/instrumentation-http');
     const { UndiciInstrumentation } = installed('@opentelemetry/instrumentation-undici');
     report.traced = new Set();
@@ -30,8 +30,7 @@ const SET_UP = {
         done({ code: 0 });
       },
     };
-    const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
-    provider.register();
+    const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
     for (const each of [new HttpInstrumentation(), new UndiciInstrumentation()]) each.setTracerProvider(provider);
     require('node:http');
   },

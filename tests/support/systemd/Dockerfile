@@ -1,7 +1,7 @@
 # A Debian server that boots systemd and has the built program in /opt/replicated-log. The program and Node come from the
 # services' image, so this image replaces step 1 of "Servers with systemd" in docs/operations/deploy.md.
 ARG RLOG_IMAGE=replicated-log:test
-FROM node:24-slim AS server
+FROM node:26-slim AS server
 RUN apt-get update && apt-get install -y --no-install-recommends dbus systemd && rm -rf /var/lib/apt/lists/*
 # These units would act on the kernel or the terminals, which the container shares with the machine.
 RUN systemctl mask systemd-udevd.service systemd-sysctl.service systemd-modules-load.service systemd-binfmt.service \
