@@ -23,13 +23,17 @@ function testsIn(folder) {
   return endingIn(`(?<![.](${otherTiers.join('|')}))`);
 }
 
+/** The files of the packages that are ES modules only. Jest can `require` them only as CommonJS. */
+const ES_MODULES = 'node_modules.(eventsource-parser|fast-check).*[.]js$';
+
 const project = (name) => ({
   displayName: name,
   testRegex: Object.keys(FOLDERS)
     .filter((folder) => FOLDERS[folder].project === name)
     .map(testsIn),
   testEnvironment: '<rootDir>/tests/support/jest/environment.js',
-  transform: { '^.+\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' } }] },
+  transform: { [`[.]ts$|${ES_MODULES}`]: ['@swc/jest', { jsc: { target: 'esnext' } }] },
+  transformIgnorePatterns: [`^(?!.*${ES_MODULES}).*node_modules`],
   setupFiles: ['<rootDir>/tests/support/seed-properties.ts'],
   modulePathIgnorePatterns: [`${ROOT}/dist/`],
 });

@@ -7,7 +7,7 @@ import { basename, join, resolve } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
 
 /** These ship inside a bundle only. */
-const BUNDLED = /^(services.main|packages.console|packages.simulator)\b/;
+const BUNDLED = /^(services.main|packages.console|packages.simulator|packages.client.read.event-stream)\b/;
 
 /**
  * esbuild exports each name through two getters, which every call between modules pays for. No export changes, so
@@ -43,13 +43,15 @@ export function compileModules(root: string): void {
 
 /**
  * The client library for browsers: one ES module without imports, for bundlers and for pages that
- * have none.
+ * have none. Also the one module of the client for Node that imports a package.
  * @throws Error with the complaints of esbuild
  */
 export function bundleClient(root: string): void {
   const sources = ['packages/client', 'package-lock.json'];
   const outfile = 'dist/packages/client/browser.mjs';
   bundle(root, { sources, entry: 'packages/client/index.ts', outfile }, ES_MODULE);
+  const parser = 'packages/client/read/event-stream';
+  bundle(root, { sources, entry: `${parser}.ts`, outfile: `dist/${parser}.js` }, COMMON_JS);
 }
 
 /**
@@ -94,6 +96,7 @@ export function bundleApiDocs(root: string): void {
   }
 }
 
+/** Browsers and edge runtimes may be older than the Node that the project requires. */
 const ES_MODULE: BuildOptions = { format: 'esm', platform: 'browser', target: 'es2022' };
 
 /**
@@ -115,7 +118,7 @@ export function bundleNodes(root: string): void {
   }
 }
 
-const COMMON_JS: BuildOptions = { format: 'cjs', platform: 'node', target: 'node20', sourcemap: true };
+const COMMON_JS: BuildOptions = { format: 'cjs', platform: 'node', target: 'node26', sourcemap: true };
 
 interface Bundle {
   /** Files and folders. */

@@ -44,7 +44,7 @@ const BODY_LENGTH_MAX = 4_000_000;
 
 /** Appends exactly these entries, in order. `entryOf` returns one line of a bulk append. */
 export async function appendAll({ url }: BenchNode, count: number, entryOf: (at: number) => object): Promise<void> {
-  for (let at = 0; at < count; ) {
+  for (let at = 0; at < count;) {
     let body = '';
     for (; at < count && body.length < BODY_LENGTH_MAX; at += 1) body += `${JSON.stringify(entryOf(at))}\n`;
     const headers = { 'Content-Type': 'application/x-ndjson' };

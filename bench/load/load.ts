@@ -57,7 +57,7 @@ export async function inClosedLoop(
   let answers = 0;
   await Promise.all(
     asks.map(async (ask) => {
-      for (let sentAt = performance.now(); sentAt < until; ) {
+      for (let sentAt = performance.now(); sentAt < until;) {
         await ask();
         answers += 1;
         const now = performance.now();

@@ -74,7 +74,7 @@ export class PacedReader {
     const keptLength = 80;
     let line = '';
     return (piece) => {
-      for (let at = 0; at < piece.length; ) {
+      for (let at = 0; at < piece.length;) {
         const end = piece.indexOf(LINE_FEED, at);
         line += piece.toString('latin1', at, Math.min(end < 0 ? piece.length : end, at + keptLength - line.length));
         if (end < 0) break;

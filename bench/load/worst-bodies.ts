@@ -20,7 +20,7 @@ export interface WorstBody {
 function linesOf(line: (key: string, at: number) => unknown): (tag: string) => Buffer {
   return (tag) => {
     const lines: string[] = [];
-    for (let bytes = 0; lines.length < LINES_MAX; ) {
+    for (let bytes = 0; lines.length < LINES_MAX;) {
       const value = line(`${tag}${lines.length.toString(36)}`, lines.length);
       const text = `${typeof value === 'string' ? value : JSON.stringify(value)}\n`;
       bytes += Buffer.byteLength(text);

@@ -4,7 +4,7 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ModuleKind, ScriptTarget, transpileModule } from 'typescript';
+import { transformSync } from 'esbuild';
 
 /**
  * The modules of each recorder, the main one first. They import only types, Node's modules and each other.
@@ -17,8 +17,6 @@ const MODULES = {
   capacity: ['capacity'],
 } as const;
 
-const compilerOptions = { module: ModuleKind.CommonJS, target: ScriptTarget.ES2022 };
-
 /**
  * @param directory where the compiled modules go, and what the nodes record
  * @returns the environment of the nodes
@@ -27,7 +25,7 @@ export function recorderEnv(recorder: keyof typeof MODULES, directory: string) {
   mkdirSync(directory, { recursive: true });
   for (const name of MODULES[recorder]) {
     const source = readFileSync(join(__dirname, `${name}.ts`), 'utf8');
-    writeFileSync(join(directory, `${name}.js`), transpileModule(source, { compilerOptions }).outputText);
+    writeFileSync(join(directory, `${name}.js`), transformSync(source, { loader: 'ts', format: 'cjs' }).code);
   }
   const [main] = MODULES[recorder];
   return { NODE_OPTIONS: `--require ${join(directory, `${main}.js`)}`, RECORD_TO: directory };

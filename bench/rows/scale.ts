@@ -185,7 +185,7 @@ async function firstByte(url: string): Promise<void> {
   if (!ok || body === null) throw new Error(`${url} was answered ${status}`);
   const reader = body.getReader();
   // Up to the first records, so that each measurement has the same read-ahead.
-  for (let bytes = 0; bytes < 16_384; ) bytes += (await reader.read()).value?.length ?? Number.POSITIVE_INFINITY;
+  for (let bytes = 0; bytes < 16_384;) bytes += (await reader.read()).value?.length ?? Number.POSITIVE_INFINITY;
   await reader.cancel();
 }
 

@@ -170,7 +170,7 @@ async function play({ master }: BenchCluster, callers: readonly Caller[]): Promi
       resumedAt,
       calls.findLast(({ at, endedAt }) => Math.min(endedAt, performance.now()) - at >= SLOW_MS)?.at ?? 0,
     );
-  for (let dueAt = performance.now(); dueAt < Math.min(lastSlowAt() + COUNTED_MS, resumedAt + WATCHED_MS + SLOW_MS); ) {
+  for (let dueAt = performance.now(); dueAt < Math.min(lastSlowAt() + COUNTED_MS, resumedAt + WATCHED_MS + SLOW_MS);) {
     dueAt -= (Math.log(1 - Math.random()) * REQUEST_MS) / LOAD;
     await delay(Math.max(0, dueAt - performance.now()));
     const call = { at: performance.now(), endedAt: Number.POSITIVE_INFINITY, stop: new AbortController() };

@@ -248,7 +248,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
    */
   protected async retryTransient<T>(work: () => Promise<T>): Promise<T> {
     const { store, logger } = this.parts;
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0; ;) {
       const { damage } = store;
       // Each pause is as long as all earlier pauses together, which doubles the backoff.
       let pauseMs = Math.max(waitedMs, STORE_RETRY_MS);

@@ -251,7 +251,7 @@ class Chaos {
    */
   private async converge(): Promise<void> {
     const deadline = performance.now() + CONVERGENCE_MS;
-    for (let last = 'nothing'; ; ) {
+    for (let last = 'nothing'; ;) {
       const difference = await this.difference().catch((error: unknown) => String(error));
       if (difference === null) return;
       last = difference;

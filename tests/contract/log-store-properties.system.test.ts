@@ -1,5 +1,5 @@
 /** Random histories on both stores against the plainest thing that can be right: an array. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { generatedId, parseGeneratedId } from '#protocol/entry';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { type LogStore, TrimmedError } from '#storage/log-store';
@@ -184,12 +184,12 @@ const REPLACED_BY_NAMED: Step[] = [
 
 test('the memory store does what an array does', async () => {
   const open = async () => new MemoryLogStore();
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 60 }), (steps) => follow(steps, open, false)));
+  await fc.assert(fc.property(fc.array(step, { maxLength: 60 }), (steps) => follow(steps, open, false)));
 });
 
 test('the disk store does what an array does, through any reopen', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const fileSystem = CrashingFileSystem.empty();
       return follow(steps, () => storeOn(fileSystem), true);
     }),

@@ -39,7 +39,7 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
     const stored = held.slice(store.baseIndex).map(({ index }) => index);
     for (const index of stored.filter(() => random() < 0.1).reverse())
       await expectRead([index], store.readAt([index], 1e9));
-    for (let rest = stored; rest.length > 0; )
+    for (let rest = stored; rest.length > 0;)
       rest = rest.slice(await expectRead(rest, store.read(rest[0] as number, NO_LIMITS), rest.slice(0, 1)));
     const expectFound = async (what: string, look: () => unknown, expected: unknown) => {
       const found = await orRefused(look);

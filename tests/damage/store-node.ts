@@ -101,7 +101,7 @@ export class StoreNode {
     excuseReadErrors(this);
     this.takeCure();
     if (copies.length + this.commit > 0 && isBaseLost(this.disk)) excuses.from = 1;
-    for (let excused = Infinity; ; ) {
+    for (let excused = Infinity; ;) {
       const { disk } = this;
       excused = Math.min(excused, firstExcused(copies, this.commit, excuses));
       for (const situation of situationsOf(this, world)) world.met.add(situation);

@@ -92,7 +92,7 @@ async function* headerIn(reply: Reply): AsyncGenerator<BackupHeader> {
 /** Reads the response until the backup's header can be decoded. */
 async function opened(reply: Reply): Promise<Download> {
   const rest = reply.chunks();
-  for (let start = Buffer.alloc(0); start.length < LINE_BYTES_MAX; ) {
+  for (let start = Buffer.alloc(0); start.length < LINE_BYTES_MAX;) {
     const { done, value } = await rest.next();
     if (done) break;
     start = Buffer.concat([start, value]);

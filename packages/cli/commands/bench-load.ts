@@ -101,7 +101,7 @@ export class Load {
   private async sendAt(rate: number): Promise<void> {
     const answers = new Set<Promise<unknown>>();
     const total = Math.ceil((this.options.durationMs * rate) / 1_000);
-    for (let sent = 0; sent < total && !this.isStopped; ) {
+    for (let sent = 0; sent < total && !this.isStopped;) {
       const due = Math.min(total, Math.floor((this.elapsedMs * rate) / 1_000) + 1);
       for (; sent < due && this.waiting < WAITING_MAX; sent += 1) {
         const answer = this.appendDueAt(this.startedAt + (sent * 1_000) / rate).finally(() => answers.delete(answer));

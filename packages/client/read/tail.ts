@@ -9,7 +9,6 @@
  * better node.
  */
 
-import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { Entry } from '../answers';
 import { cutOffError, errorOf, type Problem } from '../errors';
 import { checked, type Names } from '../options';
@@ -18,6 +17,7 @@ import type { Contact } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
 import { Iteration } from './abandon';
+import { createParser, type EventSourceMessage } from './event-stream';
 import { FILTER, type Filter, filterQuery, ignoredError } from './filter';
 import { fromOldest, type Resolved } from './oldest';
 import { headerIn } from './read';

@@ -166,7 +166,7 @@ export class Folds<State> {
     // A request may take only the first few of `starts`, and its tokens apply to all its streams. So only the
     // first start carries `held`, the token of the earlier reads.
     let held = this.token;
-    for (let done = 0, params: PageParams = { source }; done < all.length; ) {
+    for (let done = 0, params: PageParams = { source }; done < all.length;) {
       const starts = all.slice(done).map((fold, nth): StreamStart => {
         return {
           stream: fold.stream,

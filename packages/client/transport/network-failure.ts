@@ -88,7 +88,7 @@ export function networkFailureOf(error: unknown): NetworkFailure {
 /** Returns the error and its chain of causes, with the innermost cause first. */
 function causesOf(error: unknown): readonly Cause[] {
   const causes: Cause[] = [];
-  for (let next = error; typeof next === 'object' && next !== null && causes.length < CAUSES_MAX; ) {
+  for (let next = error; typeof next === 'object' && next !== null && causes.length < CAUSES_MAX;) {
     const cause: Cause = next;
     causes.unshift(cause);
     next = cause.cause ?? cause.errors?.[0];

@@ -10,7 +10,7 @@ export async function retry<T>(
   attempt: () => Promise<T>,
   { boundMs, everyMs, signal }: { boundMs: number; everyMs: number; signal?: AbortSignal | undefined },
 ): Promise<T> {
-  for (const deadline = performance.now() + boundMs; ; ) {
+  for (const deadline = performance.now() + boundMs; ;) {
     signal?.throwIfAborted();
     try {
       return await attempt();

@@ -68,7 +68,7 @@ export class Availability {
   /** Keeps appending for `forMs`, and checks L3. `cause` names the event in the message of a violation. */
   private *watch(forMs: number, cause: string): Course {
     const { world, leaderships } = this.parts;
-    for (const end = world.now + forMs; world.now < end; ) {
+    for (const end = world.now + forMs; world.now < end;) {
       this.sendLoad();
       yield world.now + APPEND_EVERY_MS;
       if (world.now - this.acknowledgedAt > GAP_MS_MAX)

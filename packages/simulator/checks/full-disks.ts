@@ -64,7 +64,7 @@ export class FullDisks {
   /** Fills the disks. The appends use w=1, so that the master gets ahead of the nodes that are full. */
   private *fill(): Course {
     const { world, clients, random } = this.parts;
-    for (const end = world.now + FILL_MS; world.now < end; ) {
+    for (const end = world.now + FILL_MS; world.now < end;) {
       const { master } = this;
       for (let count = random.below(8); master !== null && count > 0; count -= 1) clients.appendOnce(master, 1);
       yield world.now + STEP_MS;

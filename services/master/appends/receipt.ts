@@ -82,7 +82,7 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
  */
 async function storedEntries({ first, seq: to }: Success, ending: string, reader: LogReader): Promise<Buffer> {
   let text = '';
-  for (let from = first; from <= to; ) {
+  for (let from = first; from <= to;) {
     const { bytes, count } = await reader.readJoined({ from, to, maxBytes: CHUNK_BYTES, separator: LINE_FEED });
     if (count === 0) throw new Error(`entry ${from} was acknowledged and cannot be read`);
     from += count;

@@ -49,7 +49,7 @@ export async function readEvents(
   const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator: LINE_FEED });
   const position = reader.position();
   const prefixes: string[] = [];
-  for (let next = from; next < from + count; ) {
+  for (let next = from; next < from + count;) {
     const run = reignRunAt(reader.outline, next);
     if (run === null) return NOTHING;
     const end = Math.min(run.last + 1, from + count);

@@ -260,7 +260,7 @@ function byteAt(bytes: Uint8Array, at: number): number {
 function stringEnd(bytes: Uint8Array, start: number): number {
   const { length } = bytes;
   const plain = PLAIN;
-  for (let at = start; at < length; ) {
+  for (let at = start; at < length;) {
     const byte = bytes[at] as number;
     if (plain[byte] === 1) at += 1;
     else if (byte === QUOTE) return at + 1;

@@ -151,7 +151,7 @@ export class BackupSource {
 
   private async *copy({ header, snapshot, after, last }: ChunkParts): AsyncGenerator<Buffer> {
     yield header;
-    for (let piece = snapshot; piece !== null; ) {
+    for (let piece = snapshot; piece !== null;) {
       const { baseIndex, offset, size, bytes } = piece;
       yield Buffer.from(bytes);
       const next = offset + bytes.length;

@@ -69,7 +69,7 @@ export async function recordRunningLog(folder: string): Promise<void> {
  * next segment is. @returns the seq of an entry in the next segment
  */
 async function fillSegment(client: RlogClient, segment: string): Promise<number> {
-  for (let size = 0; size < statSync(segment).size; ) {
+  for (let size = 0; size < statSync(segment).size;) {
     size = statSync(segment).size;
     await client.append('x'.repeat(Math.max(1, Math.min(1e6, SEGMENT_BYTES - size - 500))));
   }

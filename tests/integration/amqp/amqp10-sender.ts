@@ -32,7 +32,7 @@ export async function publishOverAmqp10(
   const chunks = on(socket, 'data', { signal: AbortSignal.timeout(15_000), close: ['close'] });
   const exchange = async (sent: Buffer, awaited: keyof typeof CODES) => {
     socket.write(sent);
-    for (let received = joined(); !received.includes(hex(`0053${CODES[awaited]}`)); ) {
+    for (let received = joined(); !received.includes(hex(`0053${CODES[awaited]}`));) {
       const { done, value } = await chunks.next();
       if (done) throw new Error(`the broker closed the connection before ${awaited}`);
       received = joined(received, value[0]);

@@ -37,7 +37,7 @@ export class PrefixWatch {
 
   private async watch(node: Watched): Promise<void> {
     let seen = 0;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       isLast = this.isOver;
       const entries = await node.entries();
       if (entries.length < seen) throw new Error(`${node.id} shows ${entries.length} entries after ${seen}`);

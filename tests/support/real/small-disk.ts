@@ -54,7 +54,7 @@ export class SmallDisk {
   /** From now on there is no space for anything. */
   fill(): void {
     const file = openSync(this.filler, 'a');
-    for (let bytes = PIECE_BYTES; bytes >= LEAST_BYTES; ) {
+    for (let bytes = PIECE_BYTES; bytes >= LEAST_BYTES;) {
       if (!hasSpaceFor(file, bytes)) bytes = Math.floor(bytes / 2);
     }
     closeSync(file);

@@ -81,7 +81,7 @@ export class Publisher {
     if (publishedSeq === 0) this.unfinishedBatchSeq = undefined;
     const entries = batch.filter(({ seq }) => seq > publishedSeq);
     const flights: Flight[] = [];
-    for (let done = 0, window = settings.inFlight; done < entries.length; ) {
+    for (let done = 0, window = settings.inFlight; done < entries.length;) {
       abandoned.throwIfAborted();
       const isSuspect = (entries[done] as Entry).seq <= this.suspectSeq;
       const end = done + (isSuspect ? 1 : window);

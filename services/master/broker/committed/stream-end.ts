@@ -64,7 +64,7 @@ export class StreamEnd {
    * Rejects with an `AmqpError`.
    */
   async readAll(): Promise<void> {
-    for (let seen = -1; seen < this.delivered; ) {
+    for (let seen = -1; seen < this.delivered;) {
       seen = this.delivered;
       await this.channel.prefetch(PREFETCH);
     }

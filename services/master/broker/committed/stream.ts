@@ -152,7 +152,7 @@ export class CommittedStream implements SessionWork {
   private async publishUntilOver(from: number, run: PublishRun): Promise<void> {
     const { reader } = this.options;
     const pace = new CatchUpPace();
-    for (let next = from; this.isCurrent(run); ) {
+    for (let next = from; this.isCurrent(run);) {
       const at = performance.now();
       // The pace compares `lastIndex` with the later head to see whether clients append, so a seq serves as
       // well as an index.

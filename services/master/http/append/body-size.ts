@@ -83,7 +83,7 @@ export function* hasMoreContent(entries: readonly NewEntry[], bytesMax: number):
   if (entries.length === 1) return false;
   const positionEntry = entries.findLast(hasPosition);
   let bytes = positionEntry === undefined ? 0 : -Math.min(contentBytes(positionEntry), POSITION_BYTES_MAX);
-  for (let start = 0; start < entries.length && bytes <= bytesMax; ) {
+  for (let start = 0; start < entries.length && bytes <= bytesMax;) {
     yield;
     const end = sliceEnd(entries, start);
     for (const entry of entries.slice(start, end)) bytes += contentBytes(entry);

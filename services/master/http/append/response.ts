@@ -152,7 +152,7 @@ export class AppendResponse implements UnitListener {
   private async nextLines(): Promise<Buffer> {
     await this.untilNext();
     const texts: Buffer[] = [];
-    for (let bytes = 0; this.hasNext && bytes < CHUNK_BYTES; ) {
+    for (let bytes = 0; this.hasNext && bytes < CHUNK_BYTES;) {
       const unit = this.nextUnit;
       const problem = this.units.problems.get(unit);
       if (problem !== undefined) this.nextUnit += 1;

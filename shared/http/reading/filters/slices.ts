@@ -141,7 +141,7 @@ export class Slices {
 
 function entriesIn(lines: Buffer): SliceEntry[] {
   const entries: SliceEntry[] = [];
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const end = lines.indexOf(LINE_FEED, start);
     const fields = scanFields(lines, start) ?? entryWithoutHeadersOf(lines.subarray(start, end));
     entries.push({ fields, start, end });

@@ -30,7 +30,7 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
    * misplaced frame inside the damaged one.
    */
   const damagedCrcs = new Map<number, number>();
-  for (let at = 0; at >= 0 && at + FRAME_HEADER_BYTES <= bytes.length; ) {
+  for (let at = 0; at >= 0 && at + FRAME_HEADER_BYTES <= bytes.length;) {
     if (!readFrameHeader(bytes, at, frame)) {
       at = bytes.indexOf(FRAME_MAGIC, at + 1);
       continue;

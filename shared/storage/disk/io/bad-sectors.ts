@@ -86,7 +86,7 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
     const direct = await openDirect().catch(nullIfMissing);
     try {
       const source = direct !== null && isSameFile(direct, file) ? direct : file;
-      for (let at = 0; at < count; ) {
+      for (let at = 0; at < count;) {
         const part = into.subarray(at, Math.min(count, at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES)));
         const read = await source.read(part, position + at).catch((error: unknown) => ifUnreadable(error, () => null));
         if (read === null && mode === 'strict') throw new Unreadable(name);

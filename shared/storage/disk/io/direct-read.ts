@@ -56,7 +56,7 @@ export function readDirect(fd: number, into: Uint8Array, position: number): Prom
   const reading = readQueue.then(async () => {
     const buffer = aligned as Uint8Array;
     let done = 0;
-    for (let isEnd = false; done < into.length && !isEnd; ) {
+    for (let isEnd = false; done < into.length && !isEnd;) {
       const skipped = (position + done) % ALIGNMENT;
       const wanted = Math.min(buffer.length, skipped + into.length - done);
       const length = Math.ceil(wanted / ALIGNMENT) * ALIGNMENT;

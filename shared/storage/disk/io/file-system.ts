@@ -99,14 +99,14 @@ class NodeFile implements OpenFile {
 
   async write(bytes: Uint8Array, position: number): Promise<void> {
     if (bytes.length <= SMALL_WRITE_BYTES) return this.writeSync(bytes, position);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const from = done;
       done += await call<number>((cb) => fs.write(this.fd, bytes, from, bytes.length - from, position + from, cb));
     }
   }
 
   private writeSync(bytes: Uint8Array, position: number): void {
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += fs.writeSync(this.fd, bytes, done, bytes.length - done, position + done);
   }
 

@@ -71,7 +71,7 @@ async function repairIndex(
   if (names === null) return [];
   const ranges = names.flatMap((name) => rangeOf(name) ?? []).sort((a, b) => a.from - b.from || b.to - a.to);
   const stamps: RunStamp[] = [];
-  for (let from = 1; from <= keptTo; ) {
+  for (let from = 1; from <= keptTo;) {
     const run = await runFrom(folder, owner, { ranges, from, neededTo });
     if (run === null) break;
     try {

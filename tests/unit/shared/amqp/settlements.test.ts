@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Settlements } from '#amqp/settlements';
 
 function delivered(count: number): Settlements {
@@ -33,9 +33,9 @@ test('one that was given back is not answered, and keeps none from being answere
   expect(settlements.take()).toEqual({ upTo: 2, single: [] });
 });
 
-test('each settled delivery is answered once and no other one is, whatever the order', () => {
+test('each settled delivery is answered once and no other one is, whatever the order', async () => {
   const step = fc.record({ act: fc.constantFrom('deliver', 'settle', 'forget', 'take'), pick: fc.nat() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const settlements = new Settlements();
       const [open, settled, answered] = [new Set<number>(), new Set<number>(), new Set<number>()];

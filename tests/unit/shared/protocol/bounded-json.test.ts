@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { JSON_DEPTH_MAX, JSON_UNCHECKED_LENGTH_MAX, JsonLimitError, parseBoundedJson } from '#protocol/bounded-json';
 import { decodeRecord } from '#protocol/record';
 import { decodeWire } from '#protocol/wire/codec';
@@ -11,9 +11,9 @@ function membersOf(value: unknown): number {
   return Object.values(value).reduce((sum: number, member) => sum + 1 + membersOf(member), 0);
 }
 
-test('members are counted exactly, whatever the strings contain', () => {
+test('members are counted exactly, whatever the strings contain', async () => {
   const values = fc.jsonValue({ maxDepth: 4, stringUnit: fc.constantFrom(...'"\\[]{},a\n😀') });
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.nat(2), (value, indent) => {
       const text = JSON.stringify([value], null, indent) + PADDING;
       expect(parseBoundedJson(text, membersOf([value]))).toEqual(JSON.parse(text));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { generatedId, ID_LENGTH_MAX, idFault, keptEntries, parseGeneratedId, REIGN_LENGTH } from '#protocol/entry';
 
 const REIGN = '0123456789abcdef';
@@ -17,13 +17,13 @@ test.each([
   expect(keptEntries({ first, last })).toBe(text);
 });
 
-test('every generated id reads back and is an id that a client could send', () => {
+test('every generated id reads back and is an id that a client could send', async () => {
   const reign = fc.string({
     unit: fc.constantFrom(...'0123456789abcdef'),
     minLength: REIGN_LENGTH,
     maxLength: REIGN_LENGTH,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(reign, fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), (reign, seq) => {
       const id = generatedId(reign, seq);
       expect(parseGeneratedId(id)).toEqual({ reign, seq });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   findHolder,
   type NameAnswer,
@@ -46,7 +46,7 @@ test('a node id is taken although a probe is unanswered', () => {
   expect(run(takeName('q'), { 'q.2': 'unknown' })).toEqual({ outcome: 'taken', queue: 'q' });
 });
 
-test('two takers never both get the lock while dead brokers return', () => {
+test('two takers never both get the lock while dead brokers return', async () => {
   const turns = ['q', 'q.2', ...Array<number>(7).fill(0), ...Array<number>(7).fill(1)];
   const property = fc.property(fc.shuffledSubarray(turns, { minLength: turns.length }), (order) => {
     const queues: Queues = { q: 'dead', 'q.2': 'dead' };
@@ -58,5 +58,5 @@ test('two takers never both get the lock while dead brokers return', () => {
     }
     return !takers.every(({ step }) => step.done === true && step.value.outcome === 'taken');
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   branchesBetween,
   branchOf,
@@ -52,8 +52,8 @@ const identityOf = (reigns: readonly string[]): Identity | null => {
 };
 const isBeginningOf = (a: readonly string[], b: readonly string[]) => a.every((reign, at) => b[at] === reign);
 
-test('who can follow whom is what their paths say, reign by reign', () => {
-  fc.assert(
+test('who can follow whom is what their paths say, reign by reign', async () => {
+  await fc.assert(
     fc.property(path, path, (a, b) => {
       const [one, other] = [identityOf(a), identityOf(b)];
       expect(isPrefixOf(one, other)).toBe(isBeginningOf(a, b));
@@ -64,8 +64,8 @@ test('who can follow whom is what their paths say, reign by reign', () => {
   );
 });
 
-test('of any two exactly one is true: they are the same log, one goes on where the other ends, or they are foreign', () => {
-  fc.assert(
+test('of any two exactly one is true: they are the same log, one goes on where the other ends, or they are foreign', async () => {
+  await fc.assert(
     fc.property(path, path, (a, b) => {
       const [one, other] = [identityOf(a), identityOf(b)];
       const truths = [one === other, extendsLog(one, other), extendsLog(other, one), isForeign(one, other)];
@@ -80,8 +80,8 @@ test('of any two exactly one is true: they are the same log, one goes on where t
   );
 });
 
-test('whoever follows a log follows what that one follows', () => {
-  fc.assert(
+test('whoever follows a log follows what that one follows', async () => {
+  await fc.assert(
     fc.property(path, path, fc.nat(4), fc.nat(4), (a, more, cut, end) => {
       const whole = [...a, ...more];
       const [shorter, middle] = [whole.slice(0, Math.min(cut, end)), whole.slice(0, Math.max(cut, end))];

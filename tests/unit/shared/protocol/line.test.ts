@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { stampedEntry } from '#protocol/entry';
 import { scanEntry } from '#protocol/line/scanner';
 import { encodeLines } from '#protocol/line/writer';
@@ -63,8 +63,8 @@ function expectRoundTrip(entries) {
 const parsedHeadOf = (entry) => headOf(JSON.parse(jsonOf(entry)));
 
 describe('lines are what JSON.stringify writes, and are scanned back', () => {
-  test('for any entries', () => {
-    fc.assert(fc.property(fc.array(anyEntry, { maxLength: 5 }), expectRoundTrip), { numRuns: 300 });
+  test('for any entries', async () => {
+    await fc.assert(fc.property(fc.array(anyEntry, { maxLength: 5 }), expectRoundTrip), { numRuns: 300 });
   });
 
   test('for every UTF-16 unit and the last code point', () => {

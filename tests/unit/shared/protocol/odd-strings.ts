@@ -1,5 +1,5 @@
 /** Strings that break careless code, and an arbitrary of any string at all. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const ODD_STRINGS = [
   '',

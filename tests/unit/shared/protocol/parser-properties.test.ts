@@ -1,5 +1,5 @@
 /** Valid input survives a round trip, and edited input is rejected or means what it says. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { idFault } from '#protocol/entry';
 import { parsePosition } from '#protocol/position';
 import { decodeRecord, entryOf, entryRecords } from '#protocol/record';
@@ -39,8 +39,8 @@ function edited(whole: string, { at, cut, put }: { at: number; cut: number; put:
   return whole.slice(0, at % whole.length) + put + whole.slice((at % whole.length) + cut);
 }
 
-test('entries with any fields cross the wire unchanged', () => {
-  fc.assert(
+test('entries with any fields cross the wire unchanged', async () => {
+  await fc.assert(
     fc.property(batches, (entries) => {
       const records = entryRecords(1, entries);
       const received = (decodeWire('entries', encodeWire({ ...HEADER, records })) as EntriesMessage).records;
@@ -53,7 +53,7 @@ test('entries with any fields cross the wire unchanged', () => {
   );
 });
 
-test('an edited batch is rejected, or decoded as JSON.parse reads it', () => {
+test('an edited batch is rejected, or decoded as JSON.parse reads it', async () => {
   const indexed = ({ seq, epoch, id, part, stream, version, position }: EntriesMessage['records'][number]) => [
     seq,
     epoch,
@@ -63,7 +63,7 @@ test('an edited batch is rejected, or decoded as JSON.parse reads it', () => {
     version,
     position,
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(batches, edits, (entries, edit) => {
       const json = edited(Buffer.from(encodeWire({ ...HEADER, records: entryRecords(1, entries) })).toString(), edit);
       let batch: EntriesMessage;
@@ -79,9 +79,9 @@ test('an edited batch is rejected, or decoded as JSON.parse reads it', () => {
   );
 });
 
-test('a token is a position, and an edited token that parses can be written again', () => {
+test('a token is a position, and an edited token that parses can be written again', async () => {
   const tokens = fc.record({ seq: fc.nat(), epoch: fc.nat(), commit: fc.nat(), reign: text, log: text });
-  fc.assert(
+  await fc.assert(
     fc.property(tokens, edits, (token, edit) => {
       expect(parsePosition(tokenText(token))).toEqual(token);
       const point = parseResumePoint(edited(tokenText(token), edit));
@@ -90,8 +90,8 @@ test('a token is a position, and an edited token that parses can be written agai
   );
 });
 
-test("a receipt's position parses exactly when its id is valid", () => {
-  fc.assert(
+test("a receipt's position parses exactly when its id is valid", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1 }), fc.nat(), text, (seq, epoch, id) => {
       expect(parsePosition(`${seq}:${epoch}:${id}`)).toEqual(idFault(id) === null ? { seq, epoch, id } : null);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type Control,
   controlRecord,
@@ -23,9 +23,9 @@ test.each(ODD_STRINGS.map((text) => [JSON.stringify(text).slice(0, 20), text]))(
   },
 );
 
-test('an entry can be read without its headers, whatever its texts contain', () => {
+test('an entry can be read without its headers, whatever its texts contain', async () => {
   const text = fc.oneof(anyString, fc.constant('","headers":{"a":"b"},"message":"'));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, fc.option(fc.dictionary(text, text), { nil: undefined }), (id, message, headers) => {
       const entry = { ...ENTRY, id, part: [1, 2] as const, stream: 's', version: 1, type: id, position: 0, message };
       expect(entryWithoutHeadersOf(entryRecord(9, { ...entry, headers }).bytes)).toEqual(entry);
@@ -33,8 +33,8 @@ test('an entry can be read without its headers, whatever its texts contain', () 
   );
 });
 
-test('any entry comes back equal, on one line', () => {
-  fc.assert(
+test('any entry comes back equal, on one line', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1 }),
       fc.integer({ min: 1 }),
@@ -116,9 +116,9 @@ test('a byte order mark is not swallowed', () => {
   expect(() => decodeRecord(1, Buffer.concat([Buffer.from([0xef, 0xbb, 0xbf]), bytes]))).toThrow(RecordError);
 });
 
-test('whatever bytes come, decoding gives a record or a RecordError', () => {
+test('whatever bytes come, decoding gives a record or a RecordError', async () => {
   const line = fc.oneof(fc.uint8Array(), fc.json().map(encode), anyString.map(encode));
-  fc.assert(
+  await fc.assert(
     fc.property(line, (bytes) => {
       try {
         expect(decodeRecord(1, bytes).bytes).toBe(bytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LogOutline } from '#protocol/log/outline';
 import {
   judge,
@@ -121,12 +121,12 @@ describe('the text of a token', () => {
     expect(tokenText(token)).toBe('7-14.5.60c249b35917a53d.60c249b35917a53d_0b1f');
   });
 
-  test('comes back as it was', () => {
+  test('comes back as it was', async () => {
     const reign = fc.oneof(fc.stringMatching(/^[0-9a-f]{0,16}$/), fc.string({ unit: anyCharacter, maxLength: 10 }));
     const segment = reign.filter((text) => !text.includes('/'));
     const number = fc.nat({ max: 10 ** 15 - 1 });
     const log = fc.array(segment, { minLength: 1, maxLength: 5 }).map((path) => path.join('/'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.record({ seq: number, epoch: number, reign, commit: number, log }), (made) => {
         const text = tokenText(made);
         expect(text).toMatch(/^[0-9A-Za-z._~-]+$/);
@@ -233,9 +233,9 @@ function endsBetter(one: ModelNode, other: ModelNode): boolean {
 }
 
 /** Resets and reads, over all histories: a property that never sees any proves nothing. */
-function followed(forces: boolean): { resets: number; read: number } {
+async function followed(forces: boolean): Promise<{ resets: number; read: number }> {
   const tally = { resets: 0, read: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 120 }), node, (steps, end) => {
       const model = new RaftModel(NODES, forces);
       for (const each of steps) perform(model, each);
@@ -256,14 +256,14 @@ function followed(forces: boolean): { resets: number; read: number } {
   return tally;
 }
 
-test('whatever happens, a reader holds what its node has, drops nothing committed, and ends with the log', () => {
-  const { resets, read } = followed(false);
+test('whatever happens, a reader holds what its node has, drops nothing committed, and ends with the log', async () => {
+  const { resets, read } = await followed(false);
   expect(resets).toBeGreaterThan(20);
   expect(read).toBeGreaterThan(1_000);
 });
 
-test('also when configurations are forced, and with them what was committed is given up', () => {
-  const { resets, read } = followed(true);
+test('also when configurations are forced, and with them what was committed is given up', async () => {
+  const { resets, read } = await followed(true);
   expect(resets).toBeGreaterThan(20);
   expect(read).toBeGreaterThan(1_000);
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { retryDelayMs } from '#protocol/retry-policy';
 
 const POLICY = { delayMsMin: 100, delayMsMax: 5_000 };
@@ -22,10 +22,10 @@ test('an attempt below 1 waits as the first', () => {
   expect(retryDelayMs(POLICY, 0, 0)).toBe(50);
 });
 
-test('a wait is a whole number between half of its bound and the bound, and grows with the random number', () => {
+test('a wait is a whole number between half of its bound and the bound, and grows with the random number', async () => {
   const policy = fc.tuple(fc.integer({ min: 1, max: 1_000 }), fc.nat(100_000));
   const random = fc.double({ min: 0, max: 0.999_999, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(policy, fc.integer({ min: 1, max: 2_000 }), random, random, ([min, more], attempt, a, b) => {
       const bounds = { delayMsMin: min, delayMsMax: min + more };
       const bound = Math.min(bounds.delayMsMax, min * 2 ** Math.min(attempt - 1, 1_000));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority, majorityIndex, sameVoter } from '#protocol/voters';
 
@@ -33,8 +33,8 @@ test('an empty configuration has no majority and holds nothing', () => {
 
 const subset = fc.array(fc.boolean(), { minLength: 9, maxLength: 9 });
 
-test('any two majorities of configurations that differ by one voter share a voter', () => {
-  fc.assert(
+test('any two majorities of configurations that differ by one voter share a voter', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 8 }), subset, subset, (size, inOld, inNew) => {
       const newConfiguration = listOf(size + 1);
       const oldConfiguration = newConfiguration.slice(0, size);
@@ -46,8 +46,8 @@ test('any two majorities of configurations that differ by one voter share a vote
   );
 });
 
-test('the majority index is the highest that a count finds on a majority', () => {
-  fc.assert(
+test('the majority index is the highest that a count finds on a majority', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 7 }), (indexes) => {
       const voters = listOf(indexes.length);
       const indexOf = ({ node }: Voter): number => indexes[Number(node.slice(1))] ?? 0;

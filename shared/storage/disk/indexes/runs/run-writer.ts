@@ -122,7 +122,7 @@ class BlockWriter {
   }
 
   async add(postings: Buffer): Promise<void> {
-    for (let at = 0; at < postings.length; ) {
+    for (let at = 0; at < postings.length;) {
       if (this.inBlock === 0) this.fences.push(highAt(postings, at));
       const count = Math.min(POSTINGS_PER_BLOCK - this.inBlock, (postings.length - at) / POSTING_BYTES);
       postings.copy(this.chunk, this.blockAt + this.inBlock * POSTING_BYTES, at, at + count * POSTING_BYTES);

@@ -1,6 +1,6 @@
 /** What is read from an input does not depend on its encoding, its layout or its chunks. */
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { eventTextsIn } from '#cli/input/event-texts';
 import { InputError } from '#cli/input/input-error';
 import { jsonValuesIn } from '#cli/input/json-values';
@@ -32,7 +32,7 @@ async function read(split, bytes, chunkSizes) {
 
 test('lines are read as written', () =>
   fc.assert(
-    fc.asyncProperty(fc.array(texts), lineEnds, encodings, sizes, async (lines, end, encode, chunkSizes) => {
+    fc.property(fc.array(texts), lineEnds, encodings, sizes, async (lines, end, encode, chunkSizes) => {
       const found = await read(linesIn, encode(lines.map((line) => line + end).join('')), chunkSizes);
       expect(found).toEqual(lines.map((text, at) => ({ line: at + 1, text })));
     }),
@@ -42,20 +42,14 @@ test('JSON values are read as written, with the lines on which they begin', () =
   const values = fc.array(fc.dictionary(texts, fc.oneof(texts, fc.jsonValue({ maxDepth: 3 })), { maxKeys: 3 }));
   const layouts = fc.record({ indent: fc.nat(2), isArray: fc.boolean(), end: lineEnds });
   return fc.assert(
-    fc.asyncProperty(
-      values,
-      layouts,
-      encodings,
-      sizes,
-      async (objects, { indent, isArray, end }, encode, chunkSizes) => {
-        const written = objects.map((value) => JSON.stringify(value, null, indent).replaceAll('\n', end));
-        const input = isArray ? `[${written.join(`,${end}`)}]` : written.join(end);
-        const lineOf = (at) => 1 + written.slice(0, at).flatMap((text) => text.split('\n')).length;
-        expect(await read(jsonValuesIn, encode(input), chunkSizes)).toEqual(
-          written.map((text, at) => ({ line: lineOf(at), text })),
-        );
-      },
-    ),
+    fc.property(values, layouts, encodings, sizes, async (objects, { indent, isArray, end }, encode, chunkSizes) => {
+      const written = objects.map((value) => JSON.stringify(value, null, indent).replaceAll('\n', end));
+      const input = isArray ? `[${written.join(`,${end}`)}]` : written.join(end);
+      const lineOf = (at) => 1 + written.slice(0, at).flatMap((text) => text.split('\n')).length;
+      expect(await read(jsonValuesIn, encode(input), chunkSizes)).toEqual(
+        written.map((text, at) => ({ line: lineOf(at), text })),
+      );
+    }),
   );
 });
 
@@ -70,7 +64,7 @@ test('--raw finds the objects of every framing that an export may have', () => {
     fc.array(fc.tuple(objects, separators).map(([some, separator]) => `[${some.join()}]${separator}`)),
   );
   return fc.assert(
-    fc.asyncProperty(framed, encodings, sizes, async (parts, encode, chunkSizes) => {
+    fc.property(framed, encodings, sizes, async (parts, encode, chunkSizes) => {
       const bytes = encode(parts.join(''));
       const events = await read(eventsIn('lists'), bytes, chunkSizes);
       const trimmed = events.map(({ line, text }) => ({ line, text: text?.trim() }));
@@ -82,7 +76,7 @@ test('--raw finds the objects of every framing that an export may have', () => {
 test('--raw keeps rows whole on request, and otherwise delivers no element of one, in any chunks', () => {
   const rows = fc.array(fc.tuple(texts, fc.jsonValue({ maxDepth: 2 })), { minLength: 2 });
   return fc.assert(
-    fc.asyncProperty(rows, fc.nat(1), lineEnds, sizes, async (values, indent, end, chunkSizes) => {
+    fc.property(rows, fc.nat(1), lineEnds, sizes, async (values, indent, end, chunkSizes) => {
       const written = values.map((value) => JSON.stringify(value, null, indent));
       const bytes = Buffer.from(written.join(end));
       expect((await read(eventsIn('rows'), bytes, chunkSizes)).map(({ text }) => text)).toEqual(written);
@@ -96,7 +90,7 @@ test.each([linesIn, jsonValuesIn])('%p gives damaged input the same result in an
   const marks = fc.constantFrom('', 'efbbbf');
   const noise = fc.array(fc.constantFrom(...Buffer.from('a\n\r"\\,:[]{}€'), 0xd8, 0xdc), { size: 'medium' });
   return fc.assert(
-    fc.asyncProperty(marks, noise, sizes, async (mark, rest, chunkSizes) => {
+    fc.property(marks, noise, sizes, async (mark, rest, chunkSizes) => {
       const bytes = Buffer.concat([Buffer.from(mark, 'hex'), Buffer.from(rest)]);
       expect(await read(split, bytes, chunkSizes)).toEqual(await read(split, bytes, [bytes.length]));
     }),

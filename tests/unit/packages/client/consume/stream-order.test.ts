@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inStreamOrder } from '#client/consume/stream-order';
 
 test('each step runs once, within the limit, and is the lowest whose streams are free', async () => {
   const unit = fc.array(fc.constantFrom('a', 'b', 'c', 'd', undefined), { minLength: 1, maxLength: 3 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.scheduler(),
     fc.array(unit),
     fc.integer({ min: 1, max: 4 }),

@@ -1,5 +1,5 @@
 /** The client's table of nodes, after random histories of responses, redirects, failures and probes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { searchForCurrentNode } from '#client/read/read-router';
 import { Cluster } from '#client/transport/cluster';
 
@@ -27,7 +27,7 @@ function after(check) {
       cluster[does](url, ...(does === 'record' ? [state, 10 * at] : [10 * at]));
     check(cluster, 10 * events.length, events, ...more);
   };
-  fc.assert(fc.property(history, fc.constantFrom(...URLS), holds), { numRuns: 500 });
+  return fc.assert(fc.property(history, fc.constantFrom(...URLS), holds), { numRuns: 500 });
 }
 
 const MASTER = { role: 'master', stale: null, epoch: 4, head: 5, commit: 5 };

@@ -189,8 +189,8 @@ describe('an abort', () => {
 describe('the choice of fetch', () => {
   /** Node keeps its dispatcher on the global object outside jest's sandbox. */
   const outer = process.getBuiltinModule('vm').runInThisContext('globalThis');
-  /** Undici 8, in Node 26, has only a wrapper in the first slot. */
-  const nodesSlot = Symbol.for(`undici.globalDispatcher.${Number.parseInt(process.versions.undici, 10) >= 8 ? 2 : 1}`);
+  /** The first slot holds only a wrapper. */
+  const nodesSlot = Symbol.for('undici.globalDispatcher.2');
 
   async function newAgent(options?: object) {
     await fetch('data:,');

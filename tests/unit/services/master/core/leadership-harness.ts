@@ -130,7 +130,7 @@ export class LeadershipHarness {
 
   /** The store is done with all that it was given. */
   store(): void {
-    for (let group = this.effects.findLast((effect) => effect.do === 'store'); group !== undefined; ) {
+    for (let group = this.effects.findLast((effect) => effect.do === 'store'); group !== undefined;) {
       const records = this.log.recordStored(group.generation, 0);
       if (records.length === 0) return;
       this.stored.push(...records);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quorumOf } from '#master/core/quorum';
 
 const rows: [members: number, alive: number, quorum: { required: number; alive: number; ok: boolean }][] = [
@@ -21,8 +21,8 @@ test('a quorum check that is not enforced passes, and still tells the numbers', 
   expect(quorumOf(2, 0, false)).toEqual({ required: 2, alive: 1, ok: true });
 });
 
-test('it is open exactly when more than half of the nodes are up, counted one by one', () => {
-  fc.assert(
+test('it is open exactly when more than half of the nodes are up, counted one by one', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 40 }), (secondaries) => {
       const nodes = [true, ...secondaries];
       const up = nodes.filter((isUp) => isUp).length;

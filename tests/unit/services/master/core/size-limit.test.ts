@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { entryMessageBytes, SizeLimit } from '#master/core/size-limit';
 import { ID_LENGTH_MAX, type NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
@@ -59,13 +59,13 @@ test('the bound that spares the encoding holds where each character takes the mo
   expect(entryMessageBytes(entry, Number.MAX_SAFE_INTEGER)).toBeGreaterThanOrEqual(encodedBytes(entry));
 });
 
-test('the bytes are never fewer than those of the encoded entry, and exceed `enough` only if those do', () => {
+test('the bytes are never fewer than those of the encoded entry, and exceed `enough` only if those do', async () => {
   const unit = fc.constantFrom('x', '"', '\\', 'é', '€', '\u{1f600}', '\ud800', CONTROL_CHARACTER);
   const entries = fc.record({
     message: fc.string({ unit, maxLength: 500 }),
     id: fc.string({ unit: fc.constantFrom('a', '"', '€'), minLength: 1, maxLength: 128 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(entries, fc.integer({ min: 0, max: 8_000 }), (entry, enough) => {
       const [bytes, encoded] = [entryMessageBytes(entry, enough), encodedBytes(entry)];
       expect(bytes).toBeGreaterThanOrEqual(encoded);

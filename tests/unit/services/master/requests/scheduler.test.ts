@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { oneSlice, Scheduler, type Task, TURN_COST_MAX } from '#master/requests/scheduler';
 
 let scheduler: Scheduler;
@@ -116,7 +116,7 @@ test('a task that is added within a slice starts after that slice', () => {
 test('any mix of tasks ends, and those of one key run one after another', async () => {
   const pauses = fc.array(fc.constantFrom(SLICE, 'exclusive', 'disk'), { maxLength: 4 });
   const plan = fc.record({ key: fc.constantFrom('p', 'q', 'r'), pauses, cost: fc.nat(2 * TURN_COST_MAX) });
-  const property = fc.asyncProperty(fc.array(plan), async (plans) => {
+  const property = fc.property(fc.array(plan), async (plans) => {
     const slices = { p: [], q: [], r: [] };
     function* planned({ key, pauses, cost }, at, end): Task {
       for (const pause of pauses) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PrefetchWindow } from '#node/consumer/prefetch';
 
 const MIB = 2 ** 20;
@@ -48,8 +48,8 @@ test('what is held ends the consumer, and half of it settled lets another begin'
   expect(window.begin()).toBe(3);
 });
 
-test('whatever the sizes, a broker that waits for each change brings little more than the bound', () => {
-  fc.assert(
+test('whatever the sizes, a broker that waits for each change brings little more than the bound', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 16 * MIB }), { maxLength: 300 }), (sizes) => {
       const window = new PrefetchWindow(64);
       window.begin();

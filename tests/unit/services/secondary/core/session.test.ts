@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SecondaryEffect } from '#secondary/core/events';
 import { Session } from '#secondary/core/session';
 
@@ -57,9 +57,9 @@ test.each<[acts: Act[], lockedOut: boolean]>([
   expect(after(acts).session.lockedOut).toBe(lockedOut);
 });
 
-test('it consumes only while it is connected and not paused, and never asks twice for one consumption', () => {
+test('it consumes only while it is connected and not paused, and never asks twice for one consumption', async () => {
   const acts = fc.array(fc.constantFrom(...(Object.keys(ACTS) as Act[])), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(acts, (all) => {
       const session = new Session();
       for (const act of all) {

@@ -2,7 +2,7 @@
  * Random grants and random requests, sent directly, through a forwarding node and over AMQP. The oracle
  * shares no code with the nodes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import pino from 'pino';
 import { AppendQueue } from '#master/broker/appends/queue';
 import { createMasterApp } from '#master/http/app';
@@ -136,7 +136,7 @@ test("no response shows a restricted caller another team's entry or stream name"
     if (/text-\d/.test(response)) shown.add(response.includes('event-stream') ? 'events' : asked.via);
   };
   const everyRoute = all.map((each) => ({ via: 'master', route: each, seq: 1, name: 'c', query: [], Accept: '*/*' }));
-  const property = fc.asyncProperty(
+  const property = fc.property(
     grants,
     fc.array(request, { minLength: 30, maxLength: 30 }),
     async (rights, requests) => {
@@ -176,7 +176,7 @@ test('exactly the units within the grant are stored, under its name, and a retry
   const units = fc.array(unit, { minLength: 1, maxLength: 3 });
   const used = new Set();
   let ids = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     grants,
     via,
     of(Object.keys(FORMS)),

@@ -1,7 +1,7 @@
 /** Reads and tails with prefix, type, positions=false and fromVersion. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import Router from '@koa/router';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RlogClient } from '#client/index';
 import { createHttpApp } from '#http/app';
 import { Slices } from '#http/reading/filters/slices';
@@ -101,7 +101,7 @@ test('pages, client reads and tails equal the filtered log', async () => {
     .filter(({ prefix, types, positions }) => (prefix ?? types ?? positions) !== undefined);
   const ranges = fc.record({ from: optional(1, 4, 9), limit: optional(1, 3), order: optional('desc' as const) });
   const contents = fc.array(content, { minLength: 10, maxLength: 24 });
-  const property = fc.asyncProperty(contents, filters, ranges, async (given, filter, range) => {
+  const property = fc.property(contents, filters, ranges, async (given, filter, range) => {
     await service.stop();
     await start();
     for (const [at, each] of given.entries()) {
@@ -122,7 +122,7 @@ test('pages, client reads and tails equal the filtered log', async () => {
     );
     const query = new URLSearchParams(pairs).toString();
     const paged: unknown[] = [];
-    for (let next: string | undefined = query; next !== undefined; ) {
+    for (let next: string | undefined = query; next !== undefined;) {
       const answer = await get(next);
       const page = JSON.parse(answer.text);
       expect(page).toEqual(expected.slice(paged.length).slice(0, limit));

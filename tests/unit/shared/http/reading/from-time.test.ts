@@ -1,6 +1,6 @@
 /** Reads and tails with `fromTime`. Entry N of a `StreamLog` is dated N seconds after 1970. */
 import Router from '@koa/router';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RlogClient } from '#client/index';
 import { createHttpApp } from '#http/app';
 import { addReadingRoutes } from '#http/reading/routes';
@@ -34,7 +34,7 @@ const next = async (tail) => (await tail.next()).value.entry.seq;
 
 test('the start is a seq at which the times cross, and never lies inside a unit', async () => {
   const units = fc.array(fc.record({ second: fc.nat(9), size: fc.integer({ min: 1, max: 3 }) }), { maxLength: 12 });
-  const property = fc.asyncProperty(units, fc.boolean(), fc.nat(10), async (given, ascends, second) => {
+  const property = fc.property(units, fc.boolean(), fc.nat(10), async (given, ascends, second) => {
     log = new StreamLog();
     const { reader, entries } = log;
     for (const { second: stamp, size } of ascends ? given.toSorted((a, b) => a.second - b.second) : given)

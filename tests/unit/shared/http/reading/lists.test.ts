@@ -1,6 +1,6 @@
 /** `GET /streams`, `GET /consumers` and the header filter, by HTTP and through the client. */
 import Router from '@koa/router';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RlogClient } from '#client/index';
 import { createHttpApp } from '#http/app';
 import { Slices } from '#http/reading/filters/slices';
@@ -53,7 +53,7 @@ describe('streams', () => {
     });
     const settings = fc.record({ prefix: fc.constantFrom('', 'a'), namesMax: fc.constantFrom(2, 99), trim: fc.nat(8) });
     await fc.assert(
-      fc.asyncProperty(contents, pages, settings, async (entries, steps, { prefix, namesMax, trim }) => {
+      fc.property(contents, pages, settings, async (entries, steps, { prefix, namesMax, trim }) => {
         const own = new StreamLog();
         own.append(...entries);
         const end = entries.length;

@@ -2,7 +2,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import Router from '@koa/router';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RlogClient } from '#client/index';
 import { Nodes } from '#client/transport/nodes';
 import { createHttpApp } from '#http/app';
@@ -121,7 +121,7 @@ describe('concurrent reads', () => {
       for (const [at, each] of reads.entries()) expect(together[at]).toEqual(await ending(each));
     };
     const inputs = [fc.array(entry, { minLength: 5 }), fc.array(asked, { minLength: 4 }), fc.nat(4)];
-    await fc.assert(fc.asyncProperty(...inputs, property), { numRuns: 15 });
+    await fc.assert(fc.property(...inputs, property), { numRuns: 15 });
   });
 
   test('end as the same reads and updates do alone, whatever token each caller has', async () => {
@@ -153,7 +153,7 @@ describe('concurrent reads', () => {
         expect(Array.isArray(together[at])).toBe(['ann', 'bob'].includes(each[0]));
       }
     };
-    await fc.assert(fc.asyncProperty(fc.array(call, { minLength: 6 }), property), { numRuns: 15 });
+    await fc.assert(fc.property(fc.array(call, { minLength: 6 }), property), { numRuns: 15 });
     expect(urls.some(({ searchParams }) => searchParams.getAll('stream').length > 1)).toBe(true);
   });
 

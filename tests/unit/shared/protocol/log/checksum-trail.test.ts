@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ChecksumTrail } from '#protocol/log/checksum-trail';
 
 const POINTS_KEPT = 1_024;
@@ -12,8 +12,8 @@ const acts = fc.array(
   { maxLength: 60 },
 );
 
-test('it knows each point that was recorded and not truncated, and no other', () => {
-  fc.assert(
+test('it knows each point that was recorded and not truncated, and no other', async () => {
+  await fc.assert(
     fc.property(fc.nat({ max: 50 }), acts, (start, steps: Act[]) => {
       const trail = new ChecksumTrail({ index: start, checksum: 7_000 + start });
       const oracle = new Map([[start, 7_000 + start]]);

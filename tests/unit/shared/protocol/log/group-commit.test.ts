@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '#protocol/limits';
 import { type Group, GroupCommit } from '#protocol/log/group-commit';
 import type { LogRecord } from '#protocol/record';
@@ -109,8 +109,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('drop' as const), back: fc.nat(4) }) },
 );
 
-test('records become durable in order, each once, none that was dropped, and the pending bytes are exact', () => {
-  fc.assert(
+test('records become durable in order, each once, none that was dropped, and the pending bytes are exact', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const groups = new GroupCommit(0);
       let log: LogRecord[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isAtLeastAsUpToDate, LogOutline } from '#protocol/log/outline';
 import type { Control } from '#protocol/record';
 
@@ -116,8 +116,8 @@ test('a branch names the lost ones that it follows', () => {
   expect(outline.identity).toBe(`${identity}/b/c`);
 });
 
-test('an outline answers as the whole log would', () => {
-  fc.assert(
+test('an outline answers as the whole log would', async () => {
+  await fc.assert(
     fc.property(kinds, (some) => {
       const log = following([], some);
       expectAnswers(outlineOf(log), log);
@@ -125,8 +125,8 @@ test('an outline answers as the whole log would', () => {
   );
 });
 
-test('after a truncation it answers as the shorter log, and goes on from there', () => {
-  fc.assert(
+test('after a truncation it answers as the shorter log, and goes on from there', async () => {
+  await fc.assert(
     fc.property(kinds, fc.nat(30), kinds, (some, cut, more) => {
       const log = following([], some);
       const outline = outlineOf(log);
@@ -176,8 +176,8 @@ function named(all: readonly Kind[], isFirst: boolean): Kind[] {
 
 test.each(Object.entries(estrangements))(
   'with %s the next lower position where two logs can agree is at or above the last one where they do',
-  (_, estranged) => {
-    fc.assert(
+  async (_, estranged) => {
+    await fc.assert(
       fc.property(kinds, fc.nat(30), kinds, kinds, (common, cut, ours, theirs) => {
         const start = following([], named(common, true)).slice(0, cut);
         const isFirst = start.length === 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LogOutline } from '#protocol/log/outline';
 import { type LogEffect, ReplicaLog } from '#protocol/log/replica-log';
 import type { LogRecord } from '#protocol/record';
@@ -384,8 +384,8 @@ class Pair {
   }
 }
 
-test('whatever is done to it, it answers as an array of records would, and keeps what is committed and durable', () => {
-  fc.assert(
+test('whatever is done to it, it answers as an array of records would, and keeps what is committed and durable', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const pair = new Pair();
       for (const each of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { controlRecord, entryRecord, type LogRecord } from '#protocol/record';
 import { decodeWire, encodeWire, WireError } from '#protocol/wire/codec';
 import { type EntriesMessage, type WireMessage, wireSchemas } from '#protocol/wire/messages';
@@ -55,9 +55,9 @@ const asText = (message: WireMessage) => ({
     : {}),
 });
 
-test('a batch comes back equal, whatever its messages hold', () => {
+test('a batch comes back equal, whatever its messages hold', async () => {
   const part = fc.record({ message: fc.option(anyString), id: anyString });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(1000), fc.array(part, { maxLength: 5 }), (prevIndex, parts) => {
       const message = batch(prevIndex, parts);
       expect(asText(decodeWire('entries', encodeWire(message)))).toEqual(asText(message));
@@ -97,7 +97,7 @@ test('a batch cut at any byte, or with a line feed more, is refused', () => {
   }
 });
 
-test('whatever bytes come, decoding gives a message or a WireError', () => {
+test('whatever bytes come, decoding gives a message or a WireError', async () => {
   const body = fc.oneof(
     fc.uint8Array(),
     fc.json().map((text) => Buffer.from(text)),
@@ -107,7 +107,7 @@ test('whatever bytes come, decoding gives a message or a WireError', () => {
     fc.constantFrom('entries', 'ack', 'claim', 'vote', '__proto__', 'constructor', ''),
     fc.anything(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(type, body, (kind, bytes) => {
       outcome(kind, bytes);
     }),

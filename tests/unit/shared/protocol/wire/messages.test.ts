@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import type { LogEnd } from '#protocol/log/outline';
 import { REMOVED_MAX } from '#protocol/record';
@@ -267,9 +267,9 @@ test('the end of a log is said in the fields that vote requests, votes and joins
   expect(Object.keys(wireSchemas.claim.shape)).toEqual(expect.arrayContaining(Object.keys(endFields(end, 2))));
 });
 
-test('the end of any log comes back from what was said, whatever else the message says', () => {
+test('the end of any log comes back from what was said, whatever else the message says', async () => {
   const end = fc.record({ index: fc.nat(), epoch: fc.nat(), reign: fc.string(), log: fc.option(fc.string()) });
-  fc.assert(
+  await fc.assert(
     fc.property(end, fc.nat(), (said, lastSeq) => {
       expect(endOf({ ...VALID.claim, ...endFields(said, lastSeq) })).toEqual(said);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import { BackupError, readBackup, readBackups, scanBackup } from '#storage/backup/file';
 import { decodeEnd } from '#storage/backup/format';
@@ -237,7 +237,7 @@ test('while the uncommitted end is truncated and members change, a backup has wh
 test('any messages are read back, and any missing or repeated range of bytes is detected', async () => {
   const logs = fc.array(fc.string({ unit: anyCharacter }));
   await fc.assert(
-    fc.asyncProperty(logs, fc.nat(), fc.nat(), async (messages, a, b) => {
+    fc.property(logs, fc.nat(), fc.nat(), async (messages, a, b) => {
       const [backups, source] = [new FakeBackups(), new RecordSource()];
       const records = [source.epochRecord(), ...messages.map((message) => source.entry({ message }))];
       await backups.append(...records);
@@ -261,7 +261,7 @@ test('a header or trailer with a valid checksum and invalid content is a BackupE
   await expect(read({ ...header, snapshotBytes: 2 ** 50 }, end)).rejects.toThrow('shorter than its header says');
   await expect(recordsIn(Buffer.from('\n00000000\n'))).rejects.toThrow(BackupError);
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom('after', 'last', 'snapshotBytes'), fc.jsonValue(), async (name, value) => {
+    fc.property(fc.constantFrom('after', 'last', 'snapshotBytes'), fc.jsonValue(), async (name, value) => {
       await expect(read({ ...header, [name]: value }, end)).rejects.toThrow(BackupError);
       await expect(read(header, value)).rejects.toThrow(BackupError);
     }),

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { entryRecord } from '#protocol/record';
 import { movedEntry } from '#storage/backup/moved-entry';
 import { anyString } from '#tests/unit/shared/protocol/odd-strings';
 
-test('an entry that is moved is as one that was written there', () => {
-  fc.assert(
+test('an entry that is moved is as one that was written there', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1 }),
       fc.integer({ min: 1 }),

@@ -64,7 +64,7 @@ const allSeqs = () => log.ids.map((_, at) => at + 1);
 /** Another node begins with the snapshot of this store, as one does that has just been added. */
 async function snapshotInto(name: string, from: LogStore): Promise<void> {
   await opened(async (store) => {
-    for (let next = 0, isWhole = false; !isWhole; ) {
+    for (let next = 0, isWhole = false; !isWhole;) {
       const progress = await store.takeSnapshot((await from.readSnapshot(from.baseIndex, next)) as SnapshotPiece);
       next = progress.next;
       isWhole = progress.outline !== null;

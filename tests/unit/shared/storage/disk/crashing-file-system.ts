@@ -365,7 +365,7 @@ function tornInSectors(content: Buffer, change: Change, random: Random): Buffer 
   if ('size' in change) return content;
   const { at, bytes } = change;
   let next = applied(content, { at: at + bytes.length, bytes: Buffer.alloc(0) });
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const end = Math.min(bytes.length, from + 512 - ((at + from) % 512));
     if (random() < 0.5) next = applied(next, { at: at + from, bytes: bytes.subarray(from, end) });
     from = end;

@@ -1,5 +1,5 @@
 /** What a node holds of each seq, and that runs of seqs say the same as each of them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type CellState, type Lane, missingOf, segmentsOf, stateOf } from '#console/page/lanes/cells';
 
 const LANE: Lane = {
@@ -61,8 +61,8 @@ const lane: fc.Arbitrary<Lane> = fc.record({
   differsAt: fc.option(fc.nat(40)),
 });
 
-test('segments are the states of their seqs, in order, and as few as possible', () => {
-  fc.assert(
+test('segments are the states of their seqs, in order, and as few as possible', async () => {
+  await fc.assert(
     fc.property(lane, fc.nat(40), range, (lane, head, shown) => {
       const segments = segmentsOf(lane, head, shown);
       const states = new Map(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type AvailabilityFacts, refusalOf } from '#master/core/admission/availability';
 
 const ENOUGH = { required: 2, alive: 3, ok: true };
@@ -91,8 +91,8 @@ test.each(CONDITIONS.map((condition) => [condition.name, condition] as const))(
   },
 );
 
-test('a client hears of the first of several failed conditions', () => {
-  fc.assert(
+test('a client hears of the first of several failed conditions', async () => {
+  await fc.assert(
     fc.property(fc.subarray([...CONDITIONS], { minLength: 1 }), (closed) => {
       const [first] = closed;
       const refusal = refusalOf(factsWith(closed), 0);

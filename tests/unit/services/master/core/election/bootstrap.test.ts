@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type BootstrapFacts,
   type BootstrapMode,
@@ -162,12 +162,12 @@ const facts: fc.Arbitrary<BootstrapFacts> = fc.record({
   needsVotes: fc.boolean(),
 });
 
-test('without an operator, votes needed and a disk, a log is bootstrapped exactly beside a majority that is blank, and only where nothing speaks of one', () => {
+test('without an operator, votes needed and a disk, a log is bootstrapped exactly beside a majority that is blank, and only where nothing speaks of one', async () => {
   const drawn = facts.map((each): BootstrapFacts => {
     const mode = each.mode === 'new' ? 'auto' : each.mode;
     return { ...each, mode, isForced: false, needsVotes: true, inMemory: false };
   });
-  fc.assert(
+  await fc.assert(
     fc.property(drawn, (given) => {
       const { freshBroker, secondaries, answered, mode, hasNoLog, someoneHoldsALog, hadTimeForAnswers } = given;
       const blank = 1 + secondaries.filter((node) => answered.get(node)?.holdsLog === false).length;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CatchUp } from '#master/core/election/catch-up';
 import type { MasterEffect } from '#master/core/events';
 import { isAtLeastAsUpToDate, LogOutline } from '#protocol/log/outline';
@@ -57,8 +57,8 @@ const logs = fc
   })
   .filter(({ own, source }) => !isAtLeastAsUpToDate(outlineOf(logOf(own)).last, outlineOf(logOf(source)).last));
 
-test('from any log to that of the source, whatever the two have gone through', () => {
-  fc.assert(
+test('from any log to that of the source, whatever the two have gone through', async () => {
+  await fc.assert(
     fc.property(logs, (drawn) => {
       const source = logOf(drawn.source);
       const { outline, log, catchUp } = catchUpOf(logOf(drawn.own), source);

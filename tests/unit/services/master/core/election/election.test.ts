@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Election } from '#master/core/election/election';
 import type { LogEnd } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';
@@ -146,7 +146,7 @@ describe('who answers a vote request', () => {
   });
 });
 
-test('it is won exactly when more than half of the voters granted, whoever else answers and how often', () => {
+test('it is won exactly when more than half of the voters granted, whoever else answers and how often', async () => {
   const nodes = ['master', 's1', 's2', 's3', 's4', 's5'];
   const answers = fc.array(
     fc.record({
@@ -157,7 +157,7 @@ test('it is won exactly when more than half of the voters granted, whoever else 
     }),
     { maxLength: 20 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(nodes, { minLength: 1 }), fc.boolean(), answers, (inConfiguration, wiped, all) => {
       const voters = inConfiguration.map((node) => voter(node, 'disk'));
       const election = electionOf(voters, { self: voter('master', wiped ? 'wiped' : 'disk') });

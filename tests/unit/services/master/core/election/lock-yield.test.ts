@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type LockWait, LockYieldTimer } from '#master/core/election/lock-yield';
 
 const STUCK: LockWait = { progress: 1, isShortOfNodes: false, random: 0.999 };
@@ -56,8 +56,8 @@ test('something that comes of waiting makes the next wait a short one again', ()
   expect(endAfter(timer, 180_000, STUCK)).toBe(5_000);
 });
 
-test('whoever gets on at least every two seconds keeps the lock', () => {
-  fc.assert(
+test('whoever gets on at least every two seconds keeps the lock', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(2_000), { maxLength: 60 }), (waits) => {
       const timer = new LockYieldTimer();
       let now = 0;

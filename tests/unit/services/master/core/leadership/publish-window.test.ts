@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Publish, PublishWindow } from '#master/core/leadership/publish-window';
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX, UNCONFIRMED_BATCHES_MAX, UNCONFIRMED_BYTES_MAX } from '#protocol/limits';
 import type { LogRecord } from '#protocol/record';
@@ -182,8 +182,8 @@ class WindowModel {
   }
 }
 
-test('every record leaves once, in order, none is skipped, and the bytes retained are exact', () => {
-  fc.assert(
+test('every record leaves once, in order, none is skipped, and the bytes retained are exact', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const window = new PublishWindow();
       const model = new WindowModel();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Waiter, Waiters } from '#master/core/leadership/waiters';
 import { requiredAcks, type WriteConcern } from '#protocol/write-concern';
 
@@ -45,8 +45,8 @@ test('after a change of members everyone is counted by what they asked for', () 
   expect(waiters.get(2)?.needed).toBe(3);
 });
 
-test('index by index exactly those are released that wait for it, whatever order they came in', () => {
-  fc.assert(
+test('index by index exactly those are released that wait for it, whatever order they came in', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 30 }), { maxLength: 60 }), (indexes) => {
       const waiters = new Waiters();
       for (const [at, index] of indexes.entries()) waiters.add(waiter(at, index, 1));
@@ -123,8 +123,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('recount' as const), nodes: fc.integer({ min: 1, max: 5 }) }) },
 );
 
-test('they behave as a list with a filter would, whatever is added, given up, met and counted again', () => {
-  fc.assert(
+test('they behave as a list with a filter would, whatever is added, given up, met and counted again', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const waiters = new Waiters();
       const list = new WaiterList();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AckTracker } from '#master/core/members/ack-tracker';
 
 const ack = (node: string, index: number, store = 'disk') => ({ node, store, index, applied: index });
@@ -86,10 +86,10 @@ test('a change of members keeps the positions of those that stay', () => {
   expect(tracker.holdersOf(1)).toEqual(['s2']);
 });
 
-test('the k-th highest index is held by exactly the members that acked it, whatever the order and the repetitions', () => {
+test('the k-th highest index is held by exactly the members that acked it, whatever the order and the repetitions', async () => {
   const members = ['s1', 's2', 's3', 's4'];
   const acks = fc.array(fc.record({ node: fc.constantFrom(...members, 'stranger'), index: fc.nat(30) }));
-  fc.assert(
+  await fc.assert(
     fc.property(acks, (all) => {
       const tracker = trackerOf(...members);
       const highest = new Map(members.map((node) => [node, 0]));

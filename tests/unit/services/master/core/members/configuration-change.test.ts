@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nextConfiguration } from '#master/core/members/configuration-change';
 import { type MembersControl, REMOVED_MAX, type Voter } from '#protocol/record';
 import { includesVoter, isMajority } from '#protocol/voters';
@@ -196,8 +196,8 @@ const place = fc.record({
   up: fc.uniqueArray(fc.tuple(fc.constantFrom(...nodes), fc.constantFrom(...stores)), { selector: ([node]) => node }),
 });
 
-test('no step but the one from this node alone changes more than one voter, none empties the configuration, and the way comes to an end', () => {
-  fc.assert(
+test('no step but the one from this node alone changes more than one voter, none empties the configuration, and the way comes to an end', async () => {
+  await fc.assert(
     fc.property(place, ({ members, voters, wished, up }) => {
       const start = list(
         voters.map((each) => each.join('/')),
@@ -222,8 +222,8 @@ test('no step but the one from this node alone changes more than one voter, none
   );
 });
 
-test('with every member up, and a configuration that they can commit, the way ends at all of them and their present stores', () => {
-  fc.assert(
+test('with every member up, and a configuration that they can commit, the way ends at all of them and their present stores', async () => {
+  await fc.assert(
     fc.property(place, ({ members, voters, wished }) => {
       const up = wished.map((node) => `${node}/now`);
       const present = voters.map(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FailureDetector, type MemberStatus } from '#master/core/members/failure-detector';
 
 const BOUNDS = { suspectAfterMs: 1_500, unhealthyAfterMs: 3_000 };
@@ -121,14 +121,14 @@ function statusByHistory(history: readonly { at: number; what: string }[], now: 
   return silentMs >= BOUNDS.suspectAfterMs ? 'Suspected' : 'Healthy';
 }
 
-test('the status is what the history says, and the transitions told lead from one to the next', () => {
+test('the status is what the history says, and the transitions told lead from one to the next', async () => {
   const members = ['s1', 's2'];
   const happening: fc.Arbitrary<Happening> = fc.record({
     afterMs: fc.oneof(fc.nat(400), fc.nat(4_000)),
     what: fc.constantFrom('heard', 'heard', 'left', 'nothing'),
     node: fc.constantFrom(...members),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(happening, { maxLength: 40 }), (happenings) => {
       const detector = detectorOf(...members);
       const histories = new Map(members.map((node) => [node, [] as { at: number; what: string }[]]));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { MasterEffect } from '#master/core/events';
 import { MemberTable } from '#master/core/members/member-table';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
@@ -176,14 +176,14 @@ test('of a member that went and came back nothing is known', () => {
   expect(book.stateOf(0, 's2').acked).toBe(7);
 });
 
-test('whoever is missing is not Healthy, and the others are, whatever was heard when', () => {
+test('whoever is missing is not Healthy, and the others are, whatever was heard when', async () => {
   const members = ['s1', 's2', 's3'];
   const step = fc.record({
     afterMs: fc.nat(2_000),
     node: fc.constantFrom(...members, 'stranger'),
     what: fc.constantFrom('beat', 'leave', 'nothing'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const book = bookOf(...members);
       const lastHeard = new Map<string, number>();

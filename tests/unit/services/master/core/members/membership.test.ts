@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ChangeMember } from '#master/core/events';
 import { Membership } from '#master/core/members/membership';
 import type { MasterCoreSettings } from '#master/core/settings';
@@ -86,10 +86,10 @@ describe.each<[what: string, secondaries: string[], list: Configuration | null, 
   });
 });
 
-test('wanted is everybody of settings and configuration whom nobody removed, each once', () => {
+test('wanted is everybody of settings and configuration whom nobody removed, each once', async () => {
   const nodes: readonly string[] = ['s1', 's2', 's3', 's4', 's5'];
   const some = fc.uniqueArray(fc.constantFrom(...nodes));
-  fc.assert(
+  await fc.assert(
     fc.property(some, some, some, (secondaries, members, removed) => {
       const { wanted } = membershipOf(secondaries, { members, removed });
       const expected = nodes.filter(

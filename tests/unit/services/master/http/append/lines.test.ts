@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseBulkBody } from '#master/http/append/bulk-request';
 import { unitsOfNdjson } from '#master/http/append/framings';
 import { FakeMaster } from '#tests/support/fakes/master';
@@ -21,7 +21,7 @@ const separately = (body: string) => runSlices(unitsOfNdjson(Buffer.from(body), 
 const inBulk = (body: string) => runSlices(parseBulkBody(Buffer.from(body), 1_000));
 const entriesIn = (body: string) => (separately(body).takeRuns?.() ?? []).flatMap(({ entries }) => entries);
 
-test('both modes find every message and every bad line, however the file was saved', () => {
+test('both modes find every message and every bad line, however the file was saved', async () => {
   const line = fc.oneof(
     fc
       .tuple(fc.string({ unit: anyCharacter }), fc.boolean())
@@ -29,7 +29,7 @@ test('both modes find every message and every bad line, however the file was sav
     fc.constantFrom('', ' \t', '\u00a0').map((text) => ({ kind: 'blank', message: '', text })),
     fc.constantFrom('{', 'null', '"a",', 'text', '{"mesage":""}').map((text) => ({ kind: 'bad', message: '', text })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), fc.constantFrom('\n', '\r\n'), fc.constantFrom('', '\ufeff'), (lines, end, mark) => {
       const body = mark + lines.map(({ text }) => text).join(end);
       const numbers = (wanted: string) => lines.flatMap(({ kind }, at) => (kind === wanted ? [at + 1] : []));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Deliveries } from '#secondary/core/entries/deliveries';
 import type { SecondaryEffect, Tag } from '#secondary/core/events';
 
@@ -118,13 +118,13 @@ describe('a store that fails', () => {
   });
 });
 
-test('the broker hears of each delivery exactly once, and is told to forget only what is durable', () => {
+test('the broker hears of each delivery exactly once, and is told to forget only what is durable', async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ do: fc.constant('hold' as const), fail: fc.boolean(), records: fc.nat(3) }) },
     { weight: 3, arbitrary: fc.record({ do: fc.constant('store' as const), records: fc.nat(5) }) },
     { weight: 1, arbitrary: fc.record({ do: fc.constantFrom('fail' as const, 'disconnect' as const) }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const deliveries = new Deliveries();
       let waiting: { tag: number; index: number; fail: boolean }[] = [];

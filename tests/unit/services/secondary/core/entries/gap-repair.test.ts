@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { GapRepair } from '#secondary/core/entries/gap-repair';
 
 const TIMEOUT_MS = 200;
@@ -99,13 +99,13 @@ test('to end a backoff does not put off a fetch that is due', () => {
   expect(gap.isDue(5_000)).toBe(true);
 });
 
-test('as long as there is a hole a fetch comes due within the cap, whatever happens', () => {
+test('as long as there is a hole a fetch comes due within the cap, whatever happens', async () => {
   const step = fc.record({
     afterMs: fc.nat(3_000),
     what: fc.constantFrom('observe', 'progress', 'fetched', 'endBackoff', 'fetch'),
     random: fc.double({ min: 0, max: 0.999, noNaN: true }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const gap = new GapRepair(TIMEOUT_MS);
       let now = 0;

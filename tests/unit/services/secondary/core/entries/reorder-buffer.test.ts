@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LogRecord } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 import { ReorderBuffer } from '#secondary/core/entries/reorder-buffer';
@@ -94,10 +94,10 @@ test('what is cleared makes room again', () => {
 
 const BOUND = 120;
 
-test('it never holds more bytes than its bound, keeps the nearest, and hands out only what can follow', () => {
+test('it never holds more bytes than its bound, keeps the nearest, and hands out only what can follow', async () => {
   const put = fc.record({ prevIndex: fc.nat(30), count: fc.integer({ min: 1, max: 4 }), size: fc.nat(20) });
   const step = fc.oneof({ weight: 3, arbitrary: put }, { weight: 1, arbitrary: fc.record({ take: fc.nat(34) }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const buffer = new ReorderBuffer(BOUND);
       let held: Batch[] = [];

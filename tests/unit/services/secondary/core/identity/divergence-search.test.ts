@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DivergenceSearch } from '#secondary/core/identity/divergence-search';
 
 /**
@@ -23,7 +23,7 @@ function search(known: number, first: number, order: readonly boolean[]): { foun
   return { found: looking.found, asked };
 }
 
-test('it finds the first record that differs, as a look at each would, in about log2 questions', () => {
+test('it finds the first record that differs, as a look at each would, in about log2 questions', async () => {
   const places = fc.integer({ min: 1, max: 100_000 }).chain((known) =>
     fc.record({
       known: fc.constant(known),
@@ -31,7 +31,7 @@ test('it finds the first record that differs, as a look at each would, in about 
       order: fc.array(fc.boolean(), { minLength: 1 }),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(places, ({ known, first, order }) => {
       const { found, asked } = search(known, first, order);
       expect(found).toBe(first);

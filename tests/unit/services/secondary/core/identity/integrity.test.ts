@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LogOutline } from '#protocol/log/outline';
 import { controlRecord, entryRecord } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
@@ -150,8 +150,8 @@ const searches = fc.integer({ min: 2, max: 200 }).chain((length) =>
   }),
 );
 
-test('the first record that differs is found and told once, whatever is lost on the way', () => {
-  fc.assert(
+test('the first record that differs is found and told once, whatever is lost on the way', async () => {
+  await fc.assert(
     fc.property(searches, ({ seed, ...logs }) => {
       const random = new SeededRandom(seed);
       const { integrity, out, outline } = search(logs, () => random.chance(0.4));

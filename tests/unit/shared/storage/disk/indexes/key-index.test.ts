@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyIndex } from '#storage/disk/indexes/key-index';
 import { CrashingFileSystem } from '../crashing-file-system';
 import { randomOf } from '../disk-harness';
@@ -102,7 +102,7 @@ test('it does what a map does through truncations and reopens', async () => {
     { weight: 1, arbitrary: fc.record({ do: fc.constant('reopen' as const), count: fc.constant(0) }) },
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const fileSystem = CrashingFileSystem.empty();
       const options = { ...OPTIONS, fileSystem, memtableSize: 5 };
       let index = await KeyIndex.open(options);

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BloomFilter } from '#storage/disk/indexes/runs/filter';
 
 const half = fc.integer({ min: 0, max: 2 ** 48 - 1 });
 
-test('a hash has the seven bits that stored filters were written with, and needs each of them', () => {
-  fc.assert(
+test('a hash has the seven bits that stored filters were written with, and needs each of them', async () => {
+  await fc.assert(
     fc.property(half, half, fc.integer({ min: 1, max: 300 }), (high, low, length) => {
       const bits = Array.from({ length: 7 }, (_, probe) => (high + probe * low) % (8 * length));
       const withBits = (set) => {

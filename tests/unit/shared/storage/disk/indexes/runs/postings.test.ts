@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { POSTING_BYTES, readFound, sorted, withIndexes } from '#storage/disk/indexes/runs/postings';
 
 const posting = fc.uint8Array({ minLength: POSTING_BYTES, maxLength: POSTING_BYTES });
@@ -10,8 +10,8 @@ const split = (postings: Buffer) =>
     postings.subarray(at * POSTING_BYTES, (at + 1) * POSTING_BYTES).toString('hex'),
   );
 
-test('postings are sorted by their bytes, however alike they begin', () => {
-  fc.assert(
+test('postings are sorted by their bytes, however alike they begin', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.array(posting), fc.array(closePosting, { maxLength: 60 })), (postings) => {
       const packed = Buffer.concat(postings);
       expect(split(sorted(packed))).toEqual(split(packed).sort());
