@@ -1,16 +1,16 @@
 /**
  * Transactional outbox: brings messages from a database into the log, each exactly once.
  *
- *     node examples/outbox/relay.mjs [FILE]        FILE is the database; shop.db or shop.jsonl when left out
+ *     node examples/outbox/relay.mjs [FILE]        FILE is the database; shop.db when left out
  *
  * The relay may die between the append and the note that it is done. It then appends the message
  * again, with the same id, and the log answers with the entry that is there.
  */
 import { RlogClient, RlogError } from 'replicated-log';
-import { openShop } from './shop.mjs';
+import { Shop } from './shop.mjs';
 
 const log = new RlogClient({ urls: (process.env.RLOG_URL ?? 'http://127.0.0.1:8000').split(',') });
-const shop = openShop(process.argv[2]);
+const shop = new Shop(process.argv[2]);
 
 async function relay(afterAppend = () => undefined) {
   for (const { id, message } of shop.outbox()) {

@@ -1,23 +1,15 @@
 /**
  * The database of a shop. An order and the message about it are written in one transaction, so that
  * there is never one without the other. The messages wait in the table `outbox`.
- *
- * It is SQLite where Node has it (22.13 and newer), else a file with a transaction in each line.
  */
 import { randomUUID } from 'node:crypto';
-import { fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
-
-const sqlite = process.getBuiltinModule('node:sqlite');
-
-export function openShop(file) {
-  return sqlite === undefined ? new FileShop(file ?? 'shop.jsonl') : new SqliteShop(file ?? 'shop.db');
-}
+import { DatabaseSync } from 'node:sqlite';
 
 const messageOf = (id, item) => JSON.stringify({ type: 'ordered', order: id, item });
 
-class SqliteShop {
-  constructor(file) {
-    this.database = new sqlite.DatabaseSync(file);
+export class Shop {
+  constructor(file = 'shop.db') {
+    this.database = new DatabaseSync(file);
     this.database.exec(`
       CREATE TABLE IF NOT EXISTS orders (id TEXT PRIMARY KEY, item TEXT NOT NULL);
       CREATE TABLE IF NOT EXISTS outbox (place INTEGER PRIMARY KEY, id TEXT NOT NULL, message TEXT NOT NULL);`);
@@ -43,40 +35,5 @@ class SqliteShop {
 
   noteAppended(id) {
     this.database.prepare('DELETE FROM outbox WHERE id = ?').run(id);
-  }
-}
-
-class FileShop {
-  constructor(file) {
-    this.file = file;
-    this.handle = openSync(file, 'a');
-    // A crash may have cut the last line: that transaction was not committed.
-    const text = readFileSync(file);
-    ftruncateSync(this.handle, text.lastIndexOf('\n') + 1);
-  }
-
-  order(item) {
-    const id = randomUUID();
-    this.commit({ order: { id, item }, outbox: { id, message: messageOf(id, item) } });
-  }
-
-  /** What is not known to be in the log, the oldest first. */
-  outbox() {
-    const waiting = new Map();
-    for (const line of readFileSync(this.file, 'utf8').trimEnd().split('\n').filter(Boolean)) {
-      const { outbox, appended } = JSON.parse(line);
-      if (outbox !== undefined) waiting.set(outbox.id, outbox);
-      else waiting.delete(appended);
-    }
-    return [...waiting.values()];
-  }
-
-  noteAppended(id) {
-    this.commit({ appended: id });
-  }
-
-  commit(transaction) {
-    writeSync(this.handle, `${JSON.stringify(transaction)}\n`);
-    fsyncSync(this.handle);
   }
 }

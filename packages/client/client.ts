@@ -122,7 +122,7 @@ const JSON_TYPE = { 'Content-Type': 'application/json' };
 export type WaitOptions = Pick<AppendOptions, 'w' | 'timeoutMs' | 'signal'>;
 
 /**
- * A client of a replicated log, for Node 20 or later and for browsers.
+ * A client of a replicated log, for Node and for browsers.
  *
  *     const log = new RlogClient({ urls: ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'] });
  *     const { seq } = await log.append('hello', { w: 'majority' });

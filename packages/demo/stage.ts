@@ -157,15 +157,9 @@ export class Stage {
     return retry(attempt, { boundMs: WAIT_MS_MAX, everyMs: POLL_INTERVAL_MS, signal: this.signal });
   }
 
-  /**
-   * Returns a signal that aborts with the step, or after `WAIT_MS_MAX`. It does not use
-   * `AbortSignal.timeout`, because Node 20 may garbage-collect such a signal if only `AbortSignal.any` refers
-   * to it.
-   */
+  /** Returns a signal that aborts with the step, or after `WAIT_MS_MAX`. */
   private signalWithTimeout(): AbortSignal {
-    const timeout = new AbortController();
-    setTimeout(() => timeout.abort(new Error(`no answer within ${WAIT_MS_MAX / 1000} s`)), WAIT_MS_MAX).unref();
-    return AbortSignal.any([this.signal, timeout.signal]);
+    return AbortSignal.any([this.signal, AbortSignal.timeout(WAIT_MS_MAX)]);
   }
 }
 

@@ -37,8 +37,8 @@ const LISTEN_MS_MAX = 10_000;
 /** A crash after this much uptime counts as a first crash, which resets the backoff. */
 const STABLE_UPTIME_MS = 60_000;
 /**
- * The folder in which Node 22.1 and later cache compiled code, which saves a sixth of the CPU time of a
- * start. It lies beside the code, because in a shared folder other users could replace the cached code.
+ * The folder in which Node caches compiled code, which saves a sixth of the CPU time of a start. It lies
+ * beside the code, because in a shared folder other users could replace the cached code.
  */
 const COMPILE_CACHE = join(__dirname, '../../.compile-cache');
 /**

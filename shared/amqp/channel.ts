@@ -79,10 +79,10 @@ type Reply<T> = (error: unknown, value?: T) => void;
 
 /** One channel on one `AmqpConnection`; `purpose` names it in error messages. */
 export class AmqpChannel {
+  private readonly ending = Promise.withResolvers<AmqpError>();
   /** Resolves with the reason when the channel has ended; never rejects. */
-  readonly ended: Promise<AmqpError>;
+  readonly ended = this.ending.promise;
   private endReason: AmqpError | null = null;
-  private resolveEnded: (error: AmqpError) => void = () => undefined;
   private channel: Channel | null = null;
   /**
    * `close` was called, and the channel waits for close-ok. Deliveries and settlements are ignored meanwhile.
@@ -95,11 +95,7 @@ export class AmqpChannel {
   private constructor(
     private readonly connection: AmqpConnection,
     readonly purpose: string,
-  ) {
-    this.ended = new Promise((resolve) => {
-      this.resolveEnded = resolve;
-    });
-  }
+  ) {}
 
   /** Opens a channel. Rejects with an `AmqpError` when the connection ends or has ended. */
   static async open(connection: AmqpConnection, purpose: string, options: ChannelOptions = {}): Promise<AmqpChannel> {
@@ -304,7 +300,7 @@ export class AmqpChannel {
     const reason = this.closing ? closedHere() : cause;
     if (this.ackTimer !== null) clearTimeout(this.ackTimer);
     this.endReason = amqpErrorOf(reason, { what: `channel ${this.purpose}`, on: 'channel' });
-    this.resolveEnded(this.endReason);
+    this.ending.resolve(this.endReason);
   }
 
   /**

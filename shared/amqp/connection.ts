@@ -41,8 +41,9 @@ interface ConnectOptions {
 const LINGER_MS = 500;
 
 export class AmqpConnection {
+  private readonly ending = Promise.withResolvers<AmqpError>();
   /** Resolves with the reason when the connection has ended; never rejects. */
-  readonly ended: Promise<AmqpError>;
+  readonly ended = this.ending.promise;
   /** amqplib's own connection object, on which channels are opened. */
   readonly model: Connection;
   /**
@@ -50,7 +51,6 @@ export class AmqpConnection {
    */
   onSlowRequest: (what: string | null) => void = () => undefined;
   private endReason: AmqpError | null = null;
-  private resolveEnded: (error: AmqpError) => void = () => undefined;
   private blockedReason: string | null = null;
 
   private constructor(
@@ -60,9 +60,6 @@ export class AmqpConnection {
     private readonly onBlockedChange: (reason: string | null) => void,
   ) {
     this.model = model;
-    this.ended = new Promise((resolve) => {
-      this.resolveEnded = resolve;
-    });
     model.on('error', (cause: unknown) => this.becomeEnded(cause));
     model.on('close', (cause: unknown) => this.becomeEnded(cause ?? new Error('closed')));
     model.on('blocked', (reason: string) => this.becomeBlocked(reason));
@@ -154,7 +151,7 @@ export class AmqpConnection {
     this.endReason = amqpErrorOf(cause, { what: `${this.name}: connection ended`, on: 'connection' });
     setTimeout(() => this.socketAbort.abort(), LINGER_MS).unref();
     if (this.blockedReason !== null) this.becomeBlocked(null);
-    this.resolveEnded(this.endReason);
+    this.ending.resolve(this.endReason);
   }
 
   private becomeBlocked(reason: string | null): void {

@@ -27,11 +27,11 @@ const CHANNEL_CLOSE_TIMEOUT_MS = 1000;
 
 /** A session, which `AmqpLink` creates. Its methods reject with an `AmqpError`. */
 export class AmqpSession {
+  private readonly ending = Promise.withResolvers<AmqpError>();
   /** Resolves with the reason when the session has ended; never rejects. */
-  readonly ended: Promise<AmqpError>;
+  readonly ended = this.ending.promise;
   private readonly over = new AbortController();
   private readonly channels = new Map<AmqpChannel, AmqpConnection>();
-  private resolveEnded: (error: AmqpError) => void = () => undefined;
   private endReason: AmqpError | null = null;
   private closing: Promise<void> | null = null;
 
@@ -39,9 +39,6 @@ export class AmqpSession {
     readonly publish: AmqpConnection,
     readonly consume: AmqpConnection,
   ) {
-    this.ended = new Promise((resolve) => {
-      this.resolveEnded = resolve;
-    });
     for (const connection of this.connections) void connection.ended.then((error) => this.end(error));
   }
 
@@ -144,7 +141,7 @@ export class AmqpSession {
   private becomeEnded(error: AmqpError): void {
     if (this.endReason !== null) return;
     this.endReason = error;
-    this.resolveEnded(error);
+    this.ending.resolve(error);
     this.over.abort();
     for (const connection of this.connections) connection.destroy(error);
   }

@@ -5,7 +5,7 @@
  * Setting headers one by one and Koa's handling of bodies cost about 15 % of the CPU time of a small request.
  * This path instead gives Node all headers in one list, followed at once by the body.
  */
-import { type ServerResponse, STATUS_CODES } from 'node:http';
+import { STATUS_CODES } from 'node:http';
 import type { Context } from 'koa';
 
 /** JSON needs no charset, but Windows PowerShell decodes a response without one as Latin-1. */
@@ -42,18 +42,5 @@ export function writeText(
 ): void {
   ctx.respond = false;
   const all = [...headers, ...common, 'X-Request-Id', requestId, 'Content-Length', String(Buffer.byteLength(text))];
-  const { res } = ctx;
-  if (res.getHeaderNames().length === 0) res.writeHead(status, STATUS_CODES[status], all);
-  else setAll(res, all).writeHead(status, STATUS_CODES[status]);
-  res.end(text);
-}
-
-/**
- * Sets the headers one by one, and keeps all values of a repeated name such as `Vary`. If any header has
- * already been set on the response, `writeHead` of Node 20 would keep only the last of those values.
- */
-function setAll(res: ServerResponse, headers: readonly string[]): ServerResponse {
-  for (let at = 0; at < headers.length; at += 2) res.removeHeader(headers[at] as string);
-  for (let at = 0; at < headers.length; at += 2) res.appendHeader(headers[at] as string, headers[at + 1] as string);
-  return res;
+  ctx.res.writeHead(status, STATUS_CODES[status], all).end(text);
 }

@@ -2,9 +2,8 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * Limits the young generation to the default of Node 20 and 22. The default of Node 24 is four times as
- * large, which costs about 100 MiB. V8 reads this flag only at startup, so the image and the systemd unit
- * repeat it.
+ * Limits the young generation, which V8 would otherwise let grow several times as large. V8 reads this flag
+ * only at startup, so the image and the systemd unit repeat it.
  */
 export const SEMI_SPACE_FLAG = '--max-semi-space-size=16';
 

@@ -98,19 +98,12 @@ class TailReader {
     const options = isDefault ? {} : { committed };
     const urls = random.shuffle(cluster.links).map(({ url }) => url);
     const client = new cluster.product.library.RlogClient({ urls, retryMs: RETRY_MS, fetch: this.fetch });
-    // No AbortSignal.any over AbortSignal.timeout: Node 20 may collect the two as garbage, and then
-    // the reader never leaves.
-    const leaving = new AbortController();
-    const leave = () => leaving.abort();
-    const timer = setTimeout(leave, forMs);
-    stopping.addEventListener('abort', leave);
+    const signal = AbortSignal.any([stopping, AbortSignal.timeout(Math.ceil(forMs))]);
     const { failure } = await journal.record({ actor, operation: 'tail' }, async () => {
       // Without a position, a tail would skip trimmed entries without a reset.
       const after = this.copy.lastEventId ?? 0;
-      for await (const event of client.tail({ after, ...options, signal: leaving.signal })) this.take(event);
+      for await (const event of client.tail({ after, ...options, signal })) this.take(event);
     });
-    clearTimeout(timer);
-    stopping.removeEventListener('abort', leave);
     // Not an error of the client: the copy has rejected an event, or the tail has crashed.
     if (failure?.stored === null) throw new Violation(actor, failure.message);
   }

@@ -1,8 +1,8 @@
 /**
  * Splits a file or standard input into lines.
  *
- * `node:readline` is not used, for two reasons. From Node 24 on it also ends a line at U+2028 and U+2029,
- * which a message may contain. It also replaces invalid UTF-8 instead of refusing it.
+ * `node:readline` is not used, for two reasons. It ends a line at U+2028 and U+2029, which a message may
+ * contain. It also replaces invalid UTF-8 instead of refusing it.
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes, NUL_ADVICE } from './encoding';

@@ -210,8 +210,7 @@ export class Appender {
       const id = line.id ?? this.newId();
       ids.push(id);
       hasGivenId ||= id === line.id;
-      // A spread that adds a member is several times slower in Node 20.
-      return JSON.stringify(id === line.id ? line : Object.assign({}, line, { id }));
+      return JSON.stringify(id === line.id ? line : { ...line, id });
     });
     return { body: texts.join('\n'), ids, hasGivenId };
   }

@@ -235,8 +235,7 @@ export class Nodes {
     };
     // A request that must not be sent twice does not wait out the retry budget at a silent address.
     const retries = effect === 'once' ? null : call.retries;
-    // One `Attempt` covers both a request and the pause before it, because signals are expensive: in Node 20,
-    // creating one costs as much as parsing five entries.
+    // One `Attempt` covers both a request and the pause before it, because signals are expensive.
     let attempt = new Attempt(0, retries);
     const interrupt = (error: RlogError): void => {
       interruption ??= error;

@@ -1,7 +1,6 @@
 /**
  * Lets many functions wait for one abort signal through a single listener. A caller may share a signal among
- * many appends, and Node 20 warns of a leak at more than ten listeners. `AbortSignal.any` would need no
- * listener, but in Node 20 and 22 each derived signal takes memory for as long as the shared signal lives.
+ * thousands of appends, and adding a listener takes time in proportion to those that the signal already has.
  */
 const waiting = new WeakMap<AbortSignal, Link>();
 

@@ -1,5 +1,4 @@
-/** Jest's Node environment, without three costs that take more time than most of the tests themselves. */
-const { AsyncLocalStorage } = require('node:async_hooks');
+/** Jest's Node environment, without two costs that take more time than most of the tests themselves. */
 const vm = require('node:vm');
 const { TestEnvironment } = require('jest-environment-node');
 
@@ -9,15 +8,6 @@ const DECLARE_GLOBALS = new vm.Script(`const {
   Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, Float64Array, Int32Array, JSON, Map, Math, Number,
   Object, Promise, Reflect, RegExp, Set, String, Symbol, Uint8Array, Uint16Array, Uint32Array, WeakMap, WeakSet,
 } = globalThis;`);
-
-// Jest enables an AsyncLocalStorage for each test file and never disables it. Before Node 24, every later promise
-// of the worker pays for each of them, and their contexts are never collected.
-const storages = new Set();
-const { run } = AsyncLocalStorage.prototype;
-AsyncLocalStorage.prototype.run = function (...args) {
-  storages.add(this);
-  return run.apply(this, args);
-};
 
 // Jest compiles every module again for each test file. A script shares its bytecode between contexts, but no state.
 const scripts = new Map();
@@ -35,11 +25,5 @@ module.exports = class extends TestEnvironment {
   async setup() {
     await super.setup();
     DECLARE_GLOBALS.runInContext(this.context);
-  }
-
-  async teardown() {
-    await super.teardown();
-    for (const storage of storages) storage.disable();
-    storages.clear();
   }
 };

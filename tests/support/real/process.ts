@@ -85,9 +85,8 @@ export class RealProcess {
   static start({ name, script, dist = join(ROOT, 'dist'), args = [], env }: Program): RealProcess {
     // The third one is how `npm test` finds what an interrupted run has left.
     const { PATH, HOME, REPLICATED_LOG_TEST_RUN, RLOG_TEST_COMPILE_CACHE } = process.env;
-    const preload = RLOG_TEST_COMPILE_CACHE ? [`--require=${join(__dirname, 'compile-cache.js')}`] : [];
-    const child = spawn(process.execPath, [...preload, join(dist, script), ...args], {
-      env: { PATH, HOME, REPLICATED_LOG_TEST_RUN, RLOG_TEST_COMPILE_CACHE, ...env },
+    const child = spawn(process.execPath, [join(dist, script), ...args], {
+      env: { PATH, HOME, REPLICATED_LOG_TEST_RUN, NODE_COMPILE_CACHE: RLOG_TEST_COMPILE_CACHE, ...env },
       cwd: RUN_DIR,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

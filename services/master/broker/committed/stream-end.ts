@@ -24,10 +24,7 @@ export class StreamEnd {
   /** The resume tokens of the entries that have been delivered. */
   readonly tokens: ResumeToken[] = [];
   private delivered = 0;
-  private wake: () => void = () => undefined;
-  private readonly firstDelivery = new Promise<void>((resolve) => {
-    this.wake = resolve;
-  });
+  private readonly firstDelivery = Promise.withResolvers<void>();
 
   private constructor(private readonly channel: AmqpChannel) {}
 
@@ -54,7 +51,7 @@ export class StreamEnd {
    * the signal aborts.
    */
   async waitForFirstMessage(withinMs: number, signal: AbortSignal): Promise<boolean> {
-    await Promise.race([this.firstDelivery, this.channel.ended, pause(withinMs, signal)]);
+    await Promise.race([this.firstDelivery.promise, this.channel.ended, pause(withinMs, signal)]);
     return this.delivered > 0;
   }
 
@@ -78,6 +75,6 @@ export class StreamEnd {
     this.delivered += 1;
     const token = tokenIn(eventId);
     if (token !== null) this.tokens.push(token);
-    this.wake();
+    this.firstDelivery.resolve();
   }
 }

@@ -42,8 +42,7 @@ export function packRecords(buffer: Buffer, from: ScanPosition, visit: FrameVisi
     runnings.push(frame.running);
     return visit(frame);
   });
-  // For an empty buffer, the `crc32` of Node 20 can return 0 instead of the value that it continues.
-  const running = end === 0 ? from.running : crc32(buffer.subarray(0, end), from.running);
+  const running = crc32(buffer.subarray(0, end), from.running);
   if (running === scanned.running) return { buffer, ends, end: scanned };
   return { buffer, ends, end: firstDamaged(buffer, from, ends, runnings) };
 }

@@ -74,7 +74,7 @@ describe('an append', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it('listens once to a signal that many share: Node 20 would warn of a leak', async () => {
+  it('listens once to a signal that many share', async () => {
     const { signal } = new AbortController();
     const receipts = Array.from({ length: 20 }, () => connect().append('hello', { signal }));
     expect(getEventListeners(signal, 'abort')).toHaveLength(1);
