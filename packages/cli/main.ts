@@ -4,6 +4,7 @@
  * command (rlog.ts) and sets the exit code.
  */
 import { bypassProxyOnLoopback } from '#process/loopback-proxy';
+import { refuseOldNode } from '#process/version';
 import { ProcessHost } from './io/process-host';
 import { become, PROGRAMS } from './programs';
 import { rlog, splitCommand } from './rlog';
@@ -19,5 +20,6 @@ function main(): void {
   });
 }
 
+refuseOldNode(1);
 bypassProxyOnLoopback(process.env);
 main();

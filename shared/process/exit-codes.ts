@@ -28,7 +28,7 @@ export const EXIT_TEXTS: Readonly<Record<keyof typeof EXIT, { readonly when: str
     advice: 'The last log lines name the cause. Fix it, then restart the node.',
   },
   config: {
-    when: 'A setting is wrong, or the folder holds another log than `LOG_ID` or `LOG_NAME` says.',
-    advice: 'Fix the setting; a restart alone does not help.',
+    when: 'A setting is wrong, Node is too old, or the folder holds another log than `LOG_ID` or `LOG_NAME` says.',
+    advice: 'Fix the cause; a restart alone does not help.',
   },
 };

@@ -1,17 +1,37 @@
-/** Finds the folder and the version of this program's package. */
-import { existsSync, readFileSync } from 'node:fs';
+/** Finds the folder and the version of this program's package, and the version of Node that it needs. */
+import { existsSync, readFileSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/**
- * The version in the nearest package.json that has one. dist/package.json has no version, so for compiled
- * files the search continues above `dist`.
- */
-export const VERSION = versionAbove(__dirname);
+interface Manifest {
+  readonly version: string;
+  /** `node` is `>=` and the first version of a major release. */
+  readonly engines: { readonly node: string };
+}
 
-function versionAbove(folder: string): string {
+const MANIFEST = manifestAbove(__dirname);
+
+export const VERSION = MANIFEST.version;
+
+/**
+ * Exits with `exitCode` if Node is older than the package requires. npm only warns of that, and the program
+ * would otherwise fail at its first use of a newer feature, or get a wrong result from an older one.
+ */
+export function refuseOldNode(exitCode: number): void {
+  const needed = MANIFEST.engines.node;
+  const { node } = process.versions;
+  if (Number.parseInt(node, 10) >= Number.parseInt(needed.replace('>=', ''), 10)) return;
+  writeSync(process.stderr.fd, `This is Node ${node}, and ${needed} is needed.\n`);
+  process.exit(exitCode);
+}
+
+/**
+ * Returns the nearest package.json that has a version. dist/package.json has none, so for compiled files the
+ * search continues above `dist`.
+ */
+function manifestAbove(folder: string): Manifest {
   const at = packageFolderOf(folder);
-  const { version } = JSON.parse(readFileSync(join(at, 'package.json'), 'utf8')) as { version?: unknown };
-  return typeof version === 'string' ? version : versionAbove(dirname(at));
+  const manifest = JSON.parse(readFileSync(join(at, 'package.json'), 'utf8')) as Manifest | { version?: undefined };
+  return manifest.version === undefined ? manifestAbove(dirname(at)) : manifest;
 }
 
 /**

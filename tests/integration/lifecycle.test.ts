@@ -155,6 +155,19 @@ describe.each(['master', 'secondary'])('a %s', (role) => {
   });
 });
 
+it.each([
+  ['services/master', 78],
+  ['services/secondary', 78],
+  ['packages/cli', 1],
+])('%s refuses a Node that is too old, with exit code %i', (folder, status) => {
+  const program = `
+    Object.defineProperty(process.versions, 'node', { value: '25.9.0' });
+    process.argv = ['node', 'main.js', '--print-config'];
+    require(${JSON.stringify(join(ROOT, 'dist', folder, 'main.js'))});`;
+  const ended = spawnSync(process.execPath, ['-e', program], { env: { NODE_ID: 'old' }, encoding: 'utf8' });
+  expect(ended).toMatchObject({ status, stdout: '', stderr: 'This is Node 25.9.0, and >=26.0.0 is needed.\n' });
+});
+
 describe('wrong settings', () => {
   it(
     'of a master stop it with every fault listed',
