@@ -280,6 +280,17 @@ describe('with Emmett', () => {
   });
 });
 
+it("Jest's default settings can require the package", async () => {
+  const script = `
+    test('loads', () => {
+      expect(require('replicated-log').RlogClient).toBeInstanceOf(Function);
+      expect(require('replicated-log/testing').startLog).toBeInstanceOf(Function);
+    });`;
+  writeFileSync(pathOf('tarball', 'loads.test.js'), script);
+  const report = await run('tarball', tool('jest'), '--json', 'loads.test.js');
+  expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 1 });
+});
+
 it('the standalone client brings no other package', () => {
   const packages = readdirSync(pathOf('client', 'node_modules')).filter((name) => !name.startsWith('.'));
   expect(packages).toEqual(['replicated-log-client']);
