@@ -71,7 +71,7 @@ x-node: &node
   # A node stops within 10 s of SIGTERM.
   stop_grace_period: 15s
   # Node sizes its heap by it. See "Sizing" in docs/operations/deploy.md.
-  mem_limit: ${NODE_MEMORY_MIB:-512}m
+  mem_limit: ${NODE_MEMORY_MIB:-1024}m
   pids_limit: 128
   # Nothing is written but the log, in the volume, and what libraries put into /tmp.
   read_only: true

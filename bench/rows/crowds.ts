@@ -11,7 +11,7 @@ import { recorderEnv, recordOf } from '../recorders/preload';
 import type { BenchContext, Row, RowResult } from '../row';
 import { longest, turnsSince } from './turns';
 
-/** The memory that Compose gives a node. */
+/** Half of the memory that Compose gives a node. */
 const RSS_MIB_MAX = 512;
 const TURN_MS_MAX = 300;
 /** The time for which a crowd that takes nothing stays. */

@@ -70,7 +70,7 @@ spec:
             failureThreshold: 2
           resources:
             requests: { cpu: 250m, memory: 256Mi }
-            limits: { memory: 512Mi }
+            limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -231,7 +231,7 @@ describe('docker compose up', () => {
         expect(await project.run(node, 'ls', '/data')).toContain('lock');
         expect(await project.run(node, 'stat', '-c', '%a', '/data')).toBe('700');
         const limits = await project.inspect(node, '{{.HostConfig.Memory}} {{.HostConfig.RestartPolicy.Name}}');
-        expect(limits).toBe(`${512 * 2 ** 20} unless-stopped`);
+        expect(limits).toBe(`${1024 * 2 ** 20} unless-stopped`);
       }
       const modules = await project.run('master', 'ls', 'node_modules');
       for (const development of ['typescript', 'jest', 'oxlint'])
