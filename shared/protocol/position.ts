@@ -12,9 +12,8 @@
  * Within one branch, seq and epoch identify the entry. A restored or new log reuses epoch numbers, so there
  * the entry's id, or the reign and log of a token, must tell entries apart.
  *
- * An *erasure* (`rlog restore --erase`) copies the entries into a new log, and raises their epochs by one. A
- * receipt does not name its log, so only its id distinguishes such a copy from an entry that a failover has
- * put in its place.
+ * A restore copies the entries into a new log, and raises their epochs by one. A receipt does not name its
+ * log, so only its id distinguishes such a copy from an entry that a failover has put in its place.
  */
 import { idFault } from './entry';
 import { extendsLog, type Identity, isForeign } from './identity';
@@ -58,16 +57,13 @@ export function presenceOf(position: Position, here: NodePosition, outline: LogS
   if (isForeign(log, here.log)) return presenceOfForeign(position, here, outline);
   const hasOtherId = id !== undefined && idHere !== null && id !== idHere;
   if (!hasOtherId && isInOutline(position, outline)) return seq <= here.head ? 'held' : 'pending';
-  // The receipt may be older than an erasure. Its entry then has the same id here, and an epoch that is
-  // higher by at most the number of erasures.
-  const erasures = outline.formerLogs.length;
-  if (erasures > 0 && id !== undefined && epoch !== undefined) {
+  // The receipt may be older than a restore. The copy of its entry then has the same id.
+  if (outline.formerLogs.length > 0 && id !== undefined && epoch !== undefined) {
     // `logHead` is the head of the master's log, or null if this node does not know it. A node that lags
     // cannot compare the id until the entry has arrived.
     const masterMayHaveSeq = seq <= (here.logHead ?? seq);
     if (seq > here.head && masterMayHaveSeq) return 'pending';
-    const epochRise = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
-    if (id === idHere && epochRise > 0 && epochRise <= erasures) return 'held';
+    if (id === idHere && isCopyOf(position, outline)) return 'held';
   }
   // A node on a later branch has every record that the force kept, so an entry that it lacks is lost. A node
   // on an earlier branch has yet to learn of the force. Branches are compared before epochs, because a later
@@ -88,4 +84,19 @@ export function isInOutline({ seq, epoch, reign }: Position, outline: LogShape):
   if (seq === 0) return true;
   const run = reignRunAt(outline, seq);
   return run !== null && (epoch ?? run.epoch) === run.epoch && (reign ?? run.reign) === run.reign;
+}
+
+/**
+ * Whether this log's entry at `seq` is a copy of the entry that had `epoch` in one of `formerLogs`, or in a
+ * log that was restored from it.
+ * @param formerLogs the ids of the logs that the position may come from. By default, those are all former logs.
+ */
+export function isCopyOf({ seq, epoch = 0 }: Position, outline: LogShape, formerLogs = outline.formerLogs): boolean {
+  const epochHere = reignRunAt(outline, seq)?.epoch;
+  if (epochHere === undefined) return false;
+  const { formerEpochs } = outline;
+  // Each restore that has copied the entry has raised its epoch by one.
+  const origins = outline.formerLogs.filter((_, at) => epochHere <= (formerEpochs[at] ?? 0));
+  const rise = epochHere - epoch;
+  return rise >= 0 && rise <= origins.length && origins.some((log) => formerLogs.includes(log));
 }

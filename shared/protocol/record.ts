@@ -51,10 +51,15 @@ export interface EpochControl {
    */
   readonly restoredAt?: string;
   /**
-   * The ids of the logs from which this log was made by erasures (`rlog restore --erase`), oldest first.
-   * Resume tokens of those logs stay valid. Only the first record has the field.
+   * The ids of the logs from which this log was made by restores, oldest first. Their resume tokens stay
+   * valid for the entries that were copied. Only the first record has the field.
    */
   readonly formerLogs?: readonly string[];
+  /**
+   * For each of `formerLogs`, the last epoch of this log that can hold entries copied from that log. If the
+   * field is absent, as after an erasure by an earlier release, every epoch can.
+   */
+  readonly formerEpochs?: readonly number[];
 }
 
 /**
@@ -286,6 +291,7 @@ function decodeControl(index: number, value: Fields): Control {
     removed = [],
     restoredAt,
     formerLogs,
+    formerEpochs,
     first,
     idsFrom = 1,
     purge = 1,
@@ -303,6 +309,7 @@ function decodeControl(index: number, value: Fields): Control {
       ...(lost.length > 0 ? { lost: [...lost] } : {}),
       ...(isString(restoredAt) ? { restoredAt } : {}),
       ...(isList(formerLogs, isString) && { formerLogs: [...formerLogs] }),
+      ...(isList(formerEpochs, isCount) && { formerEpochs: [...formerEpochs] }),
     };
   }
   const hasNodeLists = isList(members, isString) && isList(removed, isString);

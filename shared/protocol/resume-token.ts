@@ -15,7 +15,7 @@
  * log.
  *
  *     The node is blank.                                     wait
- *     The identities are foreign to each other.              reset to 1 (`other-log`), unless an erasure
+ *     The identities are foreign to each other.              reset to 1 (`other-log`), unless a restore
  *                                                            made L from P (`presenceOfForeign`)
  *     L has the entry, in whichever branch.                  go on: L and P are equal up to the entry
  *     L is of an earlier branch than P.                      wait: the node has yet to learn of the force
@@ -95,7 +95,7 @@ export interface NodePosition {
 /** The part of a log's outline that the decision needs. */
 export type LogShape = Pick<
   LogOutline,
-  'lastEpoch' | 'indexOf' | 'seqAt' | 'epochAt' | 'reignAt' | 'endOfEpoch' | 'formerLogs'
+  'lastEpoch' | 'indexOf' | 'seqAt' | 'epochAt' | 'reignAt' | 'endOfEpoch' | 'formerLogs' | 'formerEpochs'
 >;
 
 /**
@@ -190,9 +190,10 @@ export function judge(token: ResumeToken, here: NodePosition, outline: LogShape)
 }
 
 /**
- * Decides whether this log has the entry that a token of a foreign log names. The entry is lost, unless an
- * erasure (`rlog restore --erase`) made this log from that one. An erasure changes the epochs but keeps the
- * reigns, and a reign assigns each seq once, so seq and reign still identify the entry.
+ * Decides whether this log has the entry that a token of a foreign log names. The entry is lost, unless a
+ * restore has copied it from that log. A restore changes the epochs but keeps the reigns, and a reign assigns
+ * each seq once, so seq and reign still identify the entry. Every seq beyond the restored end belongs to a
+ * reign of this log, which no token of the former log can name.
  */
 export function presenceOfForeign(
   { seq, reign, log = '' }: Pick<ResumeToken, 'seq'> & Partial<ResumeToken>,

@@ -105,7 +105,8 @@ later trims and changes of members, and names what the backup no longer has. It 
 an atomic append: the restore stops before it.
 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
-that this command shows, and the others with empty folders: docs/operations/backup-retention.md.
+that this command shows, and the others with empty folders: docs/operations/backup-retention.md. Resume
+tokens stay valid up to the restored end, unless --log-name gives the log another name.
 
 A line of LIST is {"seq":7,"id":"order-7"}, with "message" and "headers" if the entry is to get new ones.
 Erasing needs an outage, and you must delete the old copies: docs/operations/erasure.md.

@@ -61,11 +61,11 @@ async function idAt(
   reader: EntryLookups,
 ): Promise<string | null> {
   if (id === undefined || seq > head) return null;
-  // A trimmed entry cannot be read. Its epoch identifies it, unless an erasure (`rlog restore --erase`) has
-  // changed the epochs. In that case the id index is asked.
+  // A trimmed entry cannot be read. Its epoch identifies it, unless a restore has changed the epochs. In
+  // that case the id index is asked.
   if (seq < first) {
-    const hasErasure = reader.outline.formerLogs.length > 0;
-    return hasErasure && (await reader.findId(id)) === seq ? id : null;
+    const isRestored = reader.outline.formerLogs.length > 0;
+    return isRestored && (await reader.findId(id)) === seq ? id : null;
   }
   const [entry] = await reader.read({ from: seq, to: seq, maxBytes: 1 });
   return entry === undefined ? null : entryOf(entry).id;

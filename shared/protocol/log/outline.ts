@@ -9,7 +9,7 @@
  * `truncationIndexFor` is the follower's half.
  */
 import { lastInputIn } from '../bookkeeping';
-import { branchOf, extendsLog, type Identity } from '../identity';
+import { branchesBetween, branchOf, extendsLog, type Identity, logIdOf } from '../identity';
 import type { Control, LogFormat, LogRecord, MembersControl, TrimControl, Voter } from '../record';
 import { includesVoter } from '../voters';
 
@@ -310,10 +310,30 @@ export class LogOutline {
     return first?.index === 1 && first.control.control === 'epoch' ? first.control : null;
   }
 
-  /** The ids of the logs from which this log was made by erasures (`rlog restore --erase`), oldest first. */
+  /** The ids of the logs from which this log was made by restores, oldest first. */
   get formerLogs(): readonly string[] {
     const control = this.controls[0]?.control;
     return (control?.control === 'epoch' && control.formerLogs) || [];
+  }
+
+  /** For each of `formerLogs`, the last epoch that can hold entries copied from that log. */
+  get formerEpochs(): readonly number[] {
+    const control = this.controls[0]?.control;
+    const stored = (control?.control === 'epoch' && control.formerEpochs) || [];
+    // A restore copies no force, so a forced epoch is this log's own. After `--same-log --until`, its number
+    // can lie within the stored ones.
+    const lastUnforced = this.lastEpochOfBranch(logIdOf(this.identity ?? ''));
+    return this.formerLogs.map((_, at) => Math.min(stored[at] ?? lastUnforced, lastUnforced));
+  }
+
+  /**
+   * Returns the epoch before the force with which this log has left `branch`, or infinity if it has not left
+   * that branch.
+   */
+  lastEpochOfBranch(branch: Identity): number {
+    const laterForces = branchesBetween(branch, this.identity ?? '');
+    const force = this.forcedPositions().find(({ index }) => laterForces.includes(this.reignAt(index)));
+    return force === undefined ? Number.POSITIVE_INFINITY : (this.epochAt(force.index) ?? 0) - 1;
   }
 
   /** Every node that was ever a voter of this log. */

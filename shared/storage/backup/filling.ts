@@ -85,26 +85,29 @@ export class Filling implements RecordSink {
    * those records in its snapshot (new-log.ts). The parameter is the position in the former log after which
    * the backup's records begin.
    */
-  async bootstrap({ epoch, reign }: BackupPosition): Promise<void> {
+  async bootstrap(start: BackupPosition): Promise<void> {
     if (this.options.sameLog) return;
     const { self } = this;
-    const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
-    if (lastIndex === 0)
+    if (this.store.opened.lastIndex === 0)
       await this.appendControls([
         bootstrapRecordOf(self, this.options.origin),
         { control: 'members', voters: [self], members: [] },
       ]);
-    else if (lastEpoch <= epoch)
-      // Epoch numbers are one higher in the new log, so it must be in `epoch + 1` before it takes the
-      // records. The converted snapshot has only the epochs with entries. If the backup begins in an epoch
-      // that had no entry yet, that epoch has to be started here.
-      await this.append([
-        controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
-      ]);
+    // The converted snapshot has only the epochs with entries, and the backup may begin in an epoch that had
+    // no entry yet.
+    else await this.reachEpochOf(start);
     // An erased entry is marked with a header, which needs format 3. The new log gets the format record at
     // its start, because entries from before the former log's format record may be erased too.
     if (this.options.erasure !== undefined && this.store.opened.formatIndex === null)
       await this.appendControls([{ control: 'format', format: 3 }]);
+  }
+
+  /** Starts the new log's epoch for this position of the former log, unless that epoch has begun already. */
+  private async reachEpochOf({ epoch, reign }: BackupPosition): Promise<void> {
+    const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
+    if (lastEpoch > epoch) return;
+    const position = { index: lastIndex + 1, epoch: epoch + 1, seq };
+    await this.append([controlRecord(position, { control: 'epoch', reign, ...this.self })]);
   }
 
   /**
@@ -132,12 +135,15 @@ export class Filling implements RecordSink {
   /**
    * Appends the last control records of a new log: its final configuration, if it needs one, and its trim.
    *
+   * @param backupEnd the end of the last backup. The new log reaches that epoch even if the restore has stopped
+   * earlier, so that its own entries lie beyond `formerEpochs` and are not taken for copies.
    * @param idsFrom the seq below which the backup's snapshot has no ids, because a trim after the restore
    * point let them expire. The new trim record then declares these ids expired too. Undefined means that no
    * ids are missing.
    */
-  async end(idsFrom: number | undefined): Promise<void> {
+  async end(backupEnd: BackupPosition, idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
+    await this.reachEpochOf(backupEnd);
     const { self } = this;
     // A configuration has `nodes` if the nodes are promotable. The list must name this node, so that
     // whichever node leads first replicates to it.

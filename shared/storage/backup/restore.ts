@@ -133,17 +133,21 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
  *
  * - `restoredAt`: for retention by age, no entry counts as older than this time. An erasure continues the
  *   former log, so it normally keeps that log's value and does not postpone the expiry of the entries.
- * - `formerLogs`: the logs whose resume tokens stay valid in the new log. Only an erasure names any.
+ * - `formerLogs` and `formerEpochs`: the logs whose resume tokens stay valid in the new log. A log with another
+ *   name is a copy beside the original, as in a drill. It inherits no tokens, so that a client which reaches
+ *   it by mistake does not continue there.
  */
 async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise<RestorePlan> {
-  const now = new Date().toISOString();
-  if (options.erasure === undefined) return { ...options, origin: { restoredAt: now }, keepsAges: false };
   const former = await startOf(nodeFileSystem, firstBackup);
-  const { madeAt, log } = (options.backups.at(-1) ?? firstBackup).header;
-  const keepsAges = Date.now() - Date.parse(madeAt) <= RECENT_BACKUP_MS_MAX;
-  const restoredAt = keepsAges ? former.restoredAt : now;
-  const formerLogs = [...former.formerLogs, logIdOf(log)];
-  return { ...options, origin: { ...(restoredAt !== null && { restoredAt }), formerLogs }, keepsAges };
+  const { header, end } = options.backups.at(-1) ?? firstBackup;
+  const keepsAges = options.erasure !== undefined && Date.now() - Date.parse(header.madeAt) <= RECENT_BACKUP_MS_MAX;
+  const restoredAt = keepsAges ? former.restoredAt : new Date().toISOString();
+  const isRenamed = (options.logName ?? firstBackup.header.logName) !== firstBackup.header.logName;
+  const lineage = {
+    formerLogs: [...former.formerLogs, logIdOf(header.log)],
+    formerEpochs: [...former.formerEpochs, end.epoch].map((epoch) => Math.min(epoch, end.epoch) + 1),
+  };
+  return { ...options, origin: { ...(restoredAt !== null && { restoredAt }), ...(!isRenamed && lineage) }, keepsAges };
 }
 
 /**
@@ -259,7 +263,7 @@ async function fill(
     const { opened } = store;
     const state = { trim: filling.trim, last: opened.lastSeq, keepsTrims: erasure !== undefined };
     const deviations = until === null ? {} : deviationsAt(point, backups, state);
-    await filling.end(deviations.idsFrom);
+    await filling.end((backups.at(-1) ?? firstBackup).end, deviations.idsFrom);
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     const hardState = filling.hardState(identity);

@@ -133,8 +133,7 @@ describe.each([
       const plain = (entries: typeof after) => entries.map(({ epoch: _, ...entry }) => entry);
       expect(plain(after.slice(0, 5))).toEqual(plain(before));
       await cluster.untilAllVote();
-      // Who follows the log is told that it is another one, or goes on.
-      expect(await firstAfter(master, token)).toMatch(isSame ? /^message .*"seq":6/ : /^reset .*other-log/);
+      expect(await firstAfter(master, token)).toMatch(/^message .*"seq":6/);
       await rlog(cluster, 'verify');
     }),
   );

@@ -3,14 +3,15 @@
  *
  * A client may have based its append on entries that a failover or a restore has since dropped. It can name
  * such entries by resume tokens (`holds`), or by the seq and epoch of its previous entry (`order.follows`).
- * Only a token identifies the log, so a seq and an epoch cannot detect that the log was restored or replaced.
+ * Only a token identifies the log. A restored, forced or new log reuses seqs and epochs, so `follows` counts
+ * as an entry of the log that the tokens name. Without a token, it counts as an entry of this log.
  *
  * If the missing entry is from this master's epoch or an earlier one, the log has lost it. If the entry is
  * from a later epoch or branch, this master may be the stale one, so the client is told to retry.
  */
 import { extendsLog, type Identity, isForeign, logIdOf } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
-import { isInOutline, type Position } from '#protocol/position';
+import { isCopyOf, isInOutline, type Position } from '#protocol/position';
 import { presenceOfForeign } from '#protocol/resume-token';
 import type { Append } from '../events';
 import { type Refused, refused, type Situation } from '../refusals';
@@ -43,30 +44,32 @@ export function historyRefusal({ holds, order }: Append, master: Leader, now: nu
 
 function isHeld(position: Position, outline: OutlineView): boolean {
   if (!isForeign(position.log ?? null, outline.identity)) return isInOutline(position, outline);
-  // The entry of a foreign log can be here only if an erasure has made this log from that log.
+  // The entry of a foreign log can be here only if a restore has made this log from that log.
   return presenceOfForeign(position, { head: outline.lastSeq, logHead: outline.lastSeq }, outline) === 'held';
 }
 
-/**
- * Returns `follows`, the producer's previous entry, if the log lacks that entry, and null otherwise.
- *
- * An erasure rewrites the log under a new id, and raises the epoch of every entry by one. If a token names
- * such a former log, the entry is therefore also looked up with its epoch raised by the number of erasures
- * since.
- */
+/** Returns `follows`, the producer's previous entry, if the log lacks that entry, and null otherwise. */
 function missingPredecessor(
   follows: Position | null,
   tokens: readonly Position[],
   outline: OutlineView,
 ): Position | null {
-  if (follows === null || isHeld(follows, outline)) return null;
-  const { seq, epoch = 0 } = follows;
-  const isHeldAfterErasure = tokens.some(({ log = '' }) => {
-    const at = outline.formerLogs.indexOf(logIdOf(log));
-    const erasuresSince = outline.formerLogs.length - at;
-    return at >= 0 && isInOutline({ seq, epoch: epoch + erasuresSince }, outline);
-  });
-  return isHeldAfterErasure ? null : follows;
+  if (follows === null) return null;
+  if (tokens.length === 0 || tokens.some(({ log }) => log === outline.identity))
+    return isInOutline(follows, outline) ? null : follows;
+  const candidates = tokens.map(({ log = '' }) => ({ ...follows, log }));
+  return candidates.some((each) => isInherited(each, outline)) ? null : (candidates[0] ?? follows);
+}
+
+/**
+ * Whether this log has taken over the entry that has this seq and epoch in another log or branch. An entry
+ * that this log has appended since is never that entry, even if it has the same seq and epoch.
+ */
+function isInherited(entry: Position & { readonly log: Identity }, outline: OutlineView): boolean {
+  const { seq, epoch = 0, log } = entry;
+  if (seq === 0) return true;
+  if (isForeign(log, outline.identity)) return isCopyOf(entry, outline, [logIdOf(log)]);
+  return epoch <= outline.lastEpochOfBranch(log) && isInOutline(entry, outline);
 }
 
 /** Returns whether the position is from a later epoch or branch than this master's. */
