@@ -59,5 +59,6 @@ export type { UpdateResult, UpdateSummary } from './streams/update-result';
 export type { CallOptions } from './transport/call';
 export type { TokenSource } from './transport/token';
 export type { Awaitable } from './values/awaitable';
+export { InvalidValueError, type InvalidValueReason } from './values/invalid-value';
 export type { InputOf, Issue, Schema, StandardSchema, ValueOf, Verdict } from './values/schema';
 export type { JsonEntry, NewJsonEntry } from './values/value-codec';

@@ -34,7 +34,8 @@ import { copyOf } from '#client/errors';
 import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient, RlogError, StreamInfo } from '#client/index';
 import { checked } from '#client/options';
 import { withoutAdvice } from '#client/read/consistency';
-import { parseStored, undecodable } from '#client/values/value-codec';
+import { type InvalidValueError, undecodable } from '#client/values/invalid-value';
+import { parseStored } from '#client/values/value-codec';
 
 /**
  * The metadata of an event that was read. `streamPosition` is its entry's version, and `globalPosition` is
@@ -251,10 +252,10 @@ function eventUnlessErased<Stored extends Event>(entry: Entry): ReadEvent<Stored
   try {
     return toEmmettEvent<Stored>(entry);
   } catch (error) {
-    if (entry.headers?.['rlog-erased'] !== 'true') throw error;
-    const { message, cause } = error as Error;
+    const invalid = error as InvalidValueError;
+    if (invalid.reason !== 'erased') throw error;
     const remedy = 'get the entries from client.read({ stream }), and pass those that are not erased to toEmmettEvent';
-    throw new Error(`${message}. The store cannot skip it: ${remedy}`, { cause });
+    throw copyOf(invalid, `${invalid.message}. The store cannot skip it: ${remedy}`);
   }
 }
 
@@ -294,7 +295,7 @@ function entryOf({ type, data, metadata }: Event & { readonly metadata?: object 
 /**
  * Converts an entry into the event that `readStream` would return. Use it in the handler of a consumer or a
  * subscription.
- * @throws Error if the entry's message or metadata is not JSON, as after an erasure
+ * @throws InvalidValueError if the entry's message or metadata is not JSON, as after an erasure
  */
 export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadEvent<Stored, Metadata> {
   const { id, seq, stream, version = 0, type, headers, message } = entry;
@@ -308,6 +309,6 @@ export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadE
     const metadata = { messageId: id, ...own, ...recorded };
     return { kind: 'Event', type, data: parseStored(message), metadata } as unknown as ReadEvent<Stored, Metadata>;
   } catch (cause) {
-    throw new Error(undecodable(entry, cause), { cause });
+    throw undecodable(entry, 'json', cause);
   }
 }

@@ -12,6 +12,7 @@ import { deriveToken, parseToken } from '../append/holds';
 import type { NewEntry } from '../append/pending-append';
 import { RlogError } from '../errors';
 import { isThenable, mapInOrder } from '../values/awaitable';
+import { InvalidValueError } from '../values/invalid-value';
 import { withWriter } from '../writer-header';
 import { advance, type Bounds, type Fold, type Folds } from './folds';
 import type { Snapshot } from './snapshot';
@@ -199,5 +200,8 @@ function refusePromise(pending: PromiseLike<unknown>): never {
 }
 
 function unfoldedError(cause: unknown): RlogError {
-  return new RlogError(`the update is stored, but its states are unknown: ${String(cause)}`, true, { cause });
+  const message = `the update is stored, but its states are unknown: ${String(cause)}`;
+  return cause instanceof InvalidValueError
+    ? new InvalidValueError(message, cause.reason, cause.seq, { cause }).withStored(true)
+    : new RlogError(message, true, { cause });
 }

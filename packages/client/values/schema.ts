@@ -52,7 +52,11 @@ export type InputOf<Of> = Of extends StandardSchema<unknown, infer Input> ? Inpu
  * Parses a value as `JSON.parse` returned it, given the `type` of its entry. Throws or rejects if the value
  * is invalid.
  */
-export type Parse = (value: unknown, type: string | undefined) => Awaitable<unknown>;
+export interface Parse {
+  (value: unknown, type: string | undefined): Awaitable<unknown>;
+  /** Throws if the type has no schema. A parser that takes every type lacks this method. */
+  readonly checkType?: (type: string | undefined) => void;
+}
 
 /**
  * Returns the parser for one schema.
@@ -86,11 +90,13 @@ export function eventParserOf(schemas: Readonly<Record<string, Schema>>): Parse 
   const parsers = new Map<string | undefined, Parse>(
     Object.entries(schemas).map(([type, schema]) => [type, parserOf(schema, `the schema of "${type}"`)]),
   );
-  return (value, type) => {
+  const parserFor = (type: string | undefined): Parse => {
     const parse = parsers.get(type);
-    if (parse !== undefined) return parse(value, type);
+    if (parse !== undefined) return parse;
     throw new TypeError(`the type ${JSON.stringify(type)} is not one of ${[...parsers.keys()].join(', ')}`);
   };
+  const parse: Parse = (value, type) => parserFor(type)(value, type);
+  return Object.assign(parse, { checkType: parserFor });
 }
 
 /**

@@ -9,8 +9,8 @@ import { copyOf, membersFault } from '../append/arguments';
 import { type BulkLine, isCheck } from '../append/check-lines';
 import type { EntryFields, NewEntry } from '../append/pending-append';
 import { isInput } from '../consume/input';
-import { RlogError } from '../errors';
 import { type Awaitable, mapInOrder, settle } from './awaitable';
+import { type DecodingStep, InvalidValueError, undecodable } from './invalid-value';
 import { jsonText } from './json-text';
 import type { Parse } from './schema';
 
@@ -18,7 +18,7 @@ import type { Parse } from './schema';
 export interface JsonEntry<Value> extends Entry {
   /**
    * The parsed message. If the message is not JSON or fails the schema, accessing this property throws an
-   * `RlogError`. The read itself does not fail, so you can skip the entries of other writers.
+   * `InvalidValueError`. The read itself does not fail, so you can skip the entries of other writers.
    */
   readonly value: Value;
 }
@@ -52,29 +52,33 @@ export class ValueCodec {
   /**
    * Returns the entry with its `value`. If the message is invalid, the error is deferred until `value` is
    * accessed.
-   * @throws RlogError for a type that a strict view does not know, unless `takesUnknown` is set
+   * @throws InvalidValueError for a type that a strict view does not know, unless `takesUnknown` is set.
+   * That includes a blank entry, because a fold may depend on the type alone.
    */
   decode(entry: Entry, takesUnknown = false): Awaitable<JsonEntry<unknown>> {
     const { seq, type } = entry;
     if (!takesUnknown && this.types?.includes(type ?? '') === false && isInput(entry)) {
       const has = type === undefined ? 'no type' : `the type ${JSON.stringify(type)}`;
       const remedy = 'add a schema, or pass { strict: false } to events()';
-      throw new RlogError(
+      throw new InvalidValueError(
         `entry ${seq} has ${has}, and this strict view knows only ${this.types.join(', ')}; ${remedy}`,
-        false,
+        'unknown-type',
+        seq,
       );
     }
-    let isJson = false;
+    let step: DecodingStep = 'type';
     return settle(
       () => {
+        this.parse?.checkType?.(type);
+        step = 'json';
         const value = parseStored(entry.message);
-        isJson = true;
-        return this.parse === null ? value : this.parse(value, entry.type);
+        step = 'schema';
+        return this.parse === null ? value : this.parse(value, type);
       },
       (value: unknown) => ({ ...entry, value }),
       (cause) => {
         const get = (): never => {
-          throw new RlogError(undecodable(entry, cause, isJson), false, { cause });
+          throw undecodable(entry, step, cause);
         };
         return Object.defineProperty({ ...entry }, 'value', { get }) as JsonEntry<unknown>;
       },
@@ -122,17 +126,6 @@ export function parseStored(text: string, what = 'the message'): unknown {
   } catch {
     throw new SyntaxError(`${what} is not JSON`);
   }
-}
-
-/**
- * Says why an entry has no value.
- * @param isJson the message is JSON, so `cause` is the schema's error
- */
-export function undecodable({ seq, headers, message }: Entry, cause: unknown, isJson = false): string {
-  if (headers?.['rlog-erased'] !== 'true')
-    return `entry ${seq} ${isJson ? 'fails the schema' : 'has no valid JSON value'}: ${String(cause)}`;
-  const rest = message === '' ? 'has no value' : `its mask is no valid value (${String(cause)})`;
-  return `entry ${seq} was erased, and ${rest}: check the header rlog-erased first`;
 }
 
 function validated(line: NewEntry, parse: Parse): Awaitable<NewEntry> {
