@@ -107,7 +107,7 @@ export class Checkpoint {
    * Commits the output and the position after `step` in one atomic append. The append also requires that the
    * log still holds the step's token: after a force or a restore, the version may match although the step's
    * seq belongs to another entry.
-   * @returns null on success, or the conflict after which the batch has to be handled again
+   * @returns null on success, or the conflict for which the log has refused the append
    * @throws ConsumerError if this instance was fenced, or the log has another history
    */
   async commit(output: readonly BulkLine[], step: Step, signal: AbortSignal): Promise<ConflictError | null> {

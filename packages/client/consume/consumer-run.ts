@@ -46,9 +46,10 @@ export interface Signals {
  * - `saved`: the batch was handled, and the position after it is stored.
  * - `unsaved`: the batch was handled, and the run has yet to save the position.
  * - `halve`: the run must pass the batch again, in two halves.
+ * - `separate`: the run must pass each step of the batch again, as a batch of its own.
  * - `abandoned`: the batch was not handled, because the run is closing.
  */
-export type Handled = 'saved' | 'unsaved' | 'halve' | 'abandoned';
+export type Handled = 'saved' | 'unsaved' | 'halve' | 'separate' | 'abandoned';
 
 /** One or more steps with entries. */
 export interface Batch {
@@ -211,7 +212,7 @@ export class ConsumerRun {
   }
 
   /**
-   * Passes the steps to the sink as one batch, or in halves if it asks. Returns false if a part was
+   * Passes the steps to the sink as one batch, or in parts if it asks. Returns false if a part was
    * abandoned.
    */
   private async process(steps: readonly Step[], sink: Sink): Promise<boolean> {
@@ -225,6 +226,11 @@ export class ConsumerRun {
     if (handled === 'halve') {
       const half = Math.ceil(steps.length / 2);
       return (await this.process(steps.slice(0, half), sink)) && this.process(steps.slice(half), sink);
+    }
+    if (handled === 'separate') {
+      // One commit for each step could outlast `stopTimeoutMs`, so a stop leaves the rest to the next start.
+      for (const step of steps) if (this.closer.signal.aborted || !(await this.process([step], sink))) return false;
+      return true;
     }
     this.last = last;
     // `lastInput` is the seq of the newest ordinary entry that was scanned, whether or not it matches the

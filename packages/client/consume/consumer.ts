@@ -35,7 +35,9 @@ import { explained } from './steps';
 export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
   /**
    * How many times a batch is handled if the `expectedVersion` of its output conflicts. The default is 25.
-   * Errors that the handler throws are counted by `retry.attempts` instead.
+   * The second refusal of a version that can never become right ends the attempts early: that is 0, or the
+   * version of the handler's input entry in that stream. Errors that the handler throws are counted by
+   * `retry.attempts` instead.
    */
   readonly attempts?: number | undefined;
   /**

@@ -1,8 +1,9 @@
 /**
- * Emits rate-limited warnings about the failures of a handler that the consumer's `done` promise will not
- * report, for example because the call is retried.
+ * Emits warnings about the failures of a handler that the consumer's `done` promise will not report, for
+ * example because the call is retried. The warnings about retries of a handler that throws are rate-limited.
  */
 import type { Entry } from '../answers';
+import { isConflict } from './conflicts';
 import { warnQuietly } from './run-options';
 
 /**
@@ -17,6 +18,8 @@ export interface Failure {
   readonly error: unknown;
   /** The consumer's next action, such as "scheduled a retry". The warning may come seconds later. */
   readonly sequel: string;
+  /** The stream that the warning names, if any. */
+  readonly stream?: string | undefined;
 }
 
 /**
@@ -37,8 +40,19 @@ export class FailureWarnings {
   }
 
   /**
-   * Records a failure without warning at once; the warning follows within `ms`. This suits a failure that
-   * `park` is told about anyway, or that is likely to be followed by a more precise one.
+   * Warns at once, however recent the last warning is. This is for a rerun after a conflict and for a parked
+   * entry, each of which an operator must be able to find.
+   */
+  report(failure: Failure): void {
+    const stream = failure.entries[0]?.stream;
+    const isShared = failure.entries.every((entry) => entry.stream === stream);
+    this.defer({ ...failure, stream: isShared ? stream : undefined });
+    this.flushQuietly();
+  }
+
+  /**
+   * Records a failure without warning at once; the warning follows within `ms`. This suits a failure that is
+   * likely to be followed by a more precise one.
    */
   defer(failure: Failure, ms: number = WARNING_INTERVAL_MS): void {
     this.unreported = { latest: failure, count: (this.unreported?.count ?? 0) + 1 };
@@ -57,12 +71,13 @@ export class FailureWarnings {
     this.unreported = null;
     if (unreported === null) return;
     this.warnedAt = performance.now();
-    const { entries, error, sequel } = unreported.latest;
+    const { entries, error, sequel, stream } = unreported.latest;
     const first = entries[0]?.seq;
     const last = entries.at(-1)?.seq;
     const input = first === last ? `entry ${first}` : `the entries ${first} to ${last}`;
     const others = unreported.count > 1 ? ` (the latest of ${unreported.count} new failures)` : '';
-    this.warn(`has failed on ${input} and ${sequel}${others}: ${lineOf(error)}`);
+    const where = stream === undefined ? '' : ` in stream "${stream}"`;
+    this.warn(`has failed${where} on ${input} and ${sequel}${others}: ${lineOf(error)}`);
   }
 }
 
@@ -71,6 +86,9 @@ export class FailureWarnings {
  * may quote an entry and be printed to a terminal.
  */
 function lineOf(error: unknown): string {
+  // The node's text lacks the expected version, and its advice is for the caller of an append.
+  if (isConflict(error))
+    return `stream "${error.stream}" has version ${error.version}, but the output expected ${error.expectedVersion}`;
   const { message } = Object(error) as { readonly message?: unknown };
   const text = typeof message === 'string' && message !== '' ? message : textOf(error);
   const line = text.slice(0, ERROR_LENGTH_MAX).replace(/[\p{Cc}\u2028\u2029]+/gu, ' ');

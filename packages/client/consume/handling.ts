@@ -6,9 +6,12 @@
  * returns.
  *
  * If the log refuses the output as invalid or too large, the batch is halved until the step at fault is
- * found. With `retry.park`, a batch is also halved if the handler throws or the output conflicts. The input
- * at fault is then *parked*: what `park` returns is committed in place of its output, and the consumer
- * continues.
+ * found. With `retry.park`, a batch is also halved if the handler throws. The input at fault is then
+ * *parked*: what `park` returns is committed in place of its output, and the consumer continues.
+ *
+ * After a version conflict the handler runs again (conflicts.ts). With `park`, it then gets each step of the
+ * batch separately. Halving would need fewer commits, but would repeat the handler's outside effects at every
+ * level. Under `concurrency` the outputs are cached, so the batch is halved without repeating a call.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -17,13 +20,13 @@ import { type BulkLine, type CheckLine, isCheck } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
 import { ConflictError, ConsumerError, copyOf as copyOfError, RefusedError, RlogError } from '../errors';
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
-import { OwnConflicts } from '../streams/own-conflicts';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
 import { whenAborted } from '../transport/shared-aborts';
 import { withWriter } from '../writer-header';
 import { attempted, IS_ENDING } from './attempts';
 import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
+import { BatchRefusal, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
 import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { digestOf, isWholeLog } from './input';
@@ -40,13 +43,22 @@ export type HandlerOutput<Line> = Output<WithoutId<Line> | CheckLine | void>;
 /**
  * A consumer's handler. It gets one or more committed entries in log order, and returns the entries to
  * append, if any. It may get an entry more than once, but the output for that entry is stored only once.
- *
- * Each call gets its own `signal`. The signal aborts if the consumer fails or is fenced during the call, or
- * if the call exceeds `handlerTimeoutMs`.
  */
 export type Handler<Read = Entry, Line = NewEntry> = (
   entries: readonly Read[],
-  context: { readonly signal: AbortSignal },
+  context: {
+    /**
+     * Each call gets its own signal. It aborts if the consumer fails or is fenced during the call, or if the
+     * call exceeds `handlerTimeoutMs`.
+     */
+    readonly signal: AbortSignal;
+    /**
+     * The error that has refused the handler's last output, if the handler runs again for that reason. A
+     * batch's output is refused as a whole, so check that `conflict.stream` concerns the entry at hand.
+     * Undefined does not prove a first run: a restart repeats entries too.
+     */
+    readonly conflict?: Conflict | undefined;
+  },
 ) => HandlerOutput<Line>;
 
 /** How a consumer retries a handler that throws or exceeds `handlerTimeoutMs`. */
@@ -85,8 +97,20 @@ export interface HandlingOptions extends RunOptions {
   readonly retry?: RetryOptions | undefined;
 }
 
+/** What `commit` needs to know about the callback whose output it commits. */
+interface Committing {
+  /** Returns the lines. `conflict` has refused the previous ones. */
+  readonly produce: (conflict: Conflict | undefined) => Promise<Produced>;
+  readonly attempts: number;
+  /** The refusals of the callback's outputs so far. `commit` adds to them. */
+  readonly refusals: Refusal[];
+  /** The words with which a warning announces another call of `produce`. */
+  readonly sequel: string;
+}
+
 const RETRY: Names<RetryOptions> = { attempts: true, minMs: true, maxMs: true, park: true };
 const CALLED_PARK = 'called park';
+const RERUNS = 'runs the handler again';
 
 /** @throws TypeError */
 export function checkRetry(retry: RetryOptions): void {
@@ -123,6 +147,10 @@ export class Handling {
    * again.
    */
   private readonly parkedSteps = new WeakSet<Step>();
+  /** The conflict of which a step's next call under `concurrency` is told. */
+  private readonly conflicts = new WeakMap<Step, Conflict>();
+  /** The refusal of the batch whose steps are being handled separately, or null. */
+  private batchRefusal: BatchRefusal | null = null;
 
   /**
    * @param checkpoint commits an output together with the consumer's position
@@ -164,75 +192,114 @@ export class Handling {
    * - `saved`: the output and the position are committed.
    * - `unsaved`: there was no output, so the run has yet to store the position with `save`.
    * - `halve`: there was no usable output, and the run must pass the batch again in two halves.
+   * - `separate`: the output has conflicted, and the run must pass each step again as a batch of its own.
    * - `abandoned`: the batch was not handled, because the consumer is closing.
    */
   async handle(batch: Batch): Promise<Handled> {
-    const { entries, isDivisible, last } = batch;
+    const { entries, steps, isDivisible, last } = batch;
     const { name, retry, attempts = ATTEMPTS } = this.options;
     const canPark = retry?.park !== undefined;
     // The outputs of concurrent calls can conflict with each other, and then succeed only in separate
-    // commits. With `park`, halving finds the entry whose output conflicts.
-    const halvesAtConflict = isDivisible && (canPark || this.calls !== null);
-    const produce = (isRetry: boolean): Promise<Produced> =>
-      this.calls?.outputFor(batch, isRetry) ?? this.outputFor(batch, this.signals.failed);
+    // commits. With `park`, dividing the batch finds the entry whose output conflicts.
+    const dividesAtConflict = isDivisible && (canPark || this.calls !== null);
+    const { batchRefusal } = this;
+    if (batchRefusal?.endsWith(last)) this.batchRefusal = null;
+    const refusals = batchRefusal?.refusalsOf(last) ?? [];
+    const inherited = refusals[0]?.conflict;
+    const produce = async (conflict: Conflict | undefined): Promise<Produced> => {
+      const output = await this.outputAfter(conflict, batch);
+      if (conflict === inherited && typeof output !== 'string') batchRefusal?.recordOutput(output);
+      return output;
+    };
     let failure: unknown;
     try {
-      return await this.commit(last, produce, halvesAtConflict ? 1 : attempts);
+      return await this.commit(batch, {
+        produce,
+        attempts: dividesAtConflict ? 1 : attempts,
+        refusals,
+        sequel: RERUNS,
+      });
     } catch (error) {
       if (!(error instanceof Unfit)) throw error;
       failure = error.cause;
-      if (!canPark && !halvesAtConflict && failure instanceof ConflictError) throw failure;
+      if (!canPark && !dividesAtConflict && failure instanceof ConflictError) throw failure;
+      const refusal = refusals.find(({ conflict }) => conflict === failure);
+      if (isDivisible && refusal !== undefined && this.calls === null) {
+        this.batchRefusal = new BatchRefusal(refusal, steps);
+        this.warnings.report({ entries, error: failure, sequel: `${RERUNS} for each of them` });
+        return 'separate';
+      }
       if (isDivisible) return 'halve';
       if (!canPark) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
       if (this.parkedSteps.has(last)) throw error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`);
     }
-    this.warnings.defer({ entries, error: failure, sequel: CALLED_PARK });
-    return this.commit(last, () => this.parked(entries, failure), attempts).catch((error: unknown) => {
+    this.warnings.report({ entries, error: failure, sequel: CALLED_PARK });
+    const park = (): Promise<Produced> => this.parked(entries, failure);
+    try {
+      return await this.commit(batch, { produce: park, attempts, refusals: [], sequel: 'calls park again' });
+    } catch (error) {
       throw error instanceof Unfit
         ? error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`)
         : error;
-    });
+    }
   }
 
   /** Stores the position after `step`, without any output. */
   async save(step: Step): Promise<void> {
-    await this.commit(step, async () => [], this.options.attempts ?? ATTEMPTS);
+    await this.write([], { entries: [], last: step });
   }
 
   /**
-   * Commits what `produce` returns, with the position after `step`. After each version conflict it backs off
-   * and calls `produce` again.
-   * @throws Unfit if the log refuses the output, or the output still conflicts after `attempts` attempts
+   * Commits what `produce` returns, with the position after the batch. After each version conflict it warns,
+   * backs off and calls `produce` again.
+   * @throws Unfit if the log refuses the output, or the output conflicts and no further attempt is due
    */
-  private async commit(
-    step: Step,
-    produce: (isRetry: boolean) => Promise<Produced>,
-    attempts: number,
-  ): Promise<Handled> {
+  private async commit(batch: Batch, { produce, attempts, refusals, sequel }: Committing): Promise<Handled> {
     const { failed } = this.signals;
-    const ownConflicts = new OwnConflicts(this.log);
     for (let attempt = 1; ; attempt += 1) {
-      const output = await produce(attempt > 1);
+      const output = await produce(refusals.at(-1)?.conflict);
       failed.throwIfAborted();
       // A string is the batch's outcome, such as `unsaved`, and means that there are no lines to commit.
       if (typeof output === 'string') return output;
-      // An output may claim a new stream with `expectedVersion: 0`. If that conflicts, the handler may only
-      // have read from a stale node, so `ownConflicts.record` below waits until a read shows the conflicting
-      // entry. If the handler still repeats the claim, no further attempt can succeed.
-      const repeatedConflict = ownConflicts.repeatedBy(output);
-      if (repeatedConflict !== null) throw new Unfit(repeatedConflict);
-      const conflict = await this.checkpoint.commit(output, step, failed).catch((error: unknown) => {
+      const refusal = await this.write(output, batch);
+      if (refusal === null) return 'saved';
+      const isLast = attempt >= attempts || isFinal(refusal, refusals);
+      refusals.push(refusal);
+      if (isLast) throw new Unfit(refusal.conflict);
+      this.warnings.report({ entries: batch.entries, error: refusal.conflict, sequel });
+      await backOff(attempt, failed);
+    }
+  }
+
+  /**
+   * Commits the output with the position after the batch. Returns null, or the refusal if the output
+   * conflicts. A conflict on the consumer's own stream says nothing about the output, so the same output is
+   * sent again.
+   * @throws Unfit if the output is invalid or too large
+   */
+  private async write(
+    output: readonly BulkLine[],
+    { entries, last }: Pick<Batch, 'entries' | 'last'>,
+  ): Promise<Refusal | null> {
+    const { failed } = this.signals;
+    for (let attempt = 1; ; attempt += 1) {
+      const conflict = await this.checkpoint.commit(output, last, failed).catch((error: unknown) => {
         throw output.length > 0 && isAboutOutput(error) ? new Unfit(error) : error;
       });
-      if (conflict === null) return 'saved';
-      const isOutputConflict = output.some(({ stream }) => stream === conflict.stream);
-      if (isOutputConflict && attempt >= attempts) throw new Unfit(conflict);
-      // A conflict outside the output is on the consumer's own stream. It gets the full number of attempts,
-      // even if the caller has lowered `attempts` in order to halve early.
+      if (conflict === null) return null;
+      const refusal = await refusalOf(this.log, conflict, { entries, output }, failed);
+      if (refusal !== null) return refusal;
       if (attempt >= (this.options.attempts ?? ATTEMPTS)) throw conflict;
       await backOff(attempt, failed);
-      if (isOutputConflict) await ownConflicts.record(conflict, output, { signal: failed });
     }
+  }
+
+  /** Returns the handler's lines for a batch. `conflict` has refused its previous lines, if there were any. */
+  private outputAfter(conflict: Conflict | undefined, batch: Batch): Promise<Produced> {
+    if (this.calls === null) return this.outputFor(batch, this.signals.failed, conflict);
+    // Under `concurrency`, only a batch of one step runs again. Lines from `park` are not the handler's.
+    if (conflict !== undefined && !this.parkedSteps.has(batch.last)) this.conflicts.set(batch.last, conflict);
+    return this.calls.outputFor(batch, conflict !== undefined);
   }
 
   /**
@@ -244,10 +311,11 @@ export class Handling {
     const { entries } = step;
     this.parkedSteps.delete(step);
     try {
-      return await this.outputFor({ entries, isDivisible: false }, aborted).catch((error: unknown) => {
+      const output = this.outputFor({ entries, isDivisible: false }, aborted, this.conflicts.get(step));
+      return await output.catch((error: unknown) => {
         if (!(error instanceof Unfit) || retry?.park === undefined) throw error;
         this.parkedSteps.add(step);
-        this.warnings.defer({ entries, error: error.cause, sequel: CALLED_PARK });
+        this.warnings.report({ entries, error: error.cause, sequel: CALLED_PARK });
         return this.parked(entries, error.cause);
       });
     } catch (error) {
@@ -259,14 +327,23 @@ export class Handling {
    * Runs the handler with its retries, and returns its lines.
    * @throws Unfit, or the handler's error if there is no `park`
    */
-  private async outputFor(batch: Pick<Batch, 'entries' | 'isDivisible'>, aborted: AbortSignal): Promise<Produced> {
+  private async outputFor(
+    batch: Pick<Batch, 'entries' | 'isDivisible'>,
+    aborted: AbortSignal,
+    conflict: Conflict | undefined,
+  ): Promise<Produced> {
     const { options, warnings } = this;
     const { handler } = options;
     const { closed, activity } = this.signals;
     // `closed` also aborts when a concurrent call fails, which is not a stop.
     const isStopping = (): boolean => closed.aborted && this.calls?.hasFailed !== true;
     const parts = { closed, aborted, activity, warnings, isStopping };
-    const result = await attempted((signal) => handler([...batch.entries], { signal }), batch, options, parts);
+    const result = await attempted(
+      (signal) => handler([...batch.entries], { signal, conflict }),
+      batch,
+      options,
+      parts,
+    );
     if (result === 'abandoned') return result;
     if ('toPark' in result) throw new Unfit(result.toPark);
     return this.linesOf(result.output, 'a handler');
