@@ -19,7 +19,7 @@ export interface EntryContent {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** The last seq that the consumer named by `stream` has processed. */
   readonly position?: number | undefined;
-  /** The client's text: any string, also the empty one. */
+  /** The client's text, which may be empty. Only an old or imported entry can have a lone surrogate. */
   readonly message: string;
 }
 

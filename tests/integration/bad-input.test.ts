@@ -244,7 +244,6 @@ const ODD: readonly (readonly [string, string])[] = [
   ['emoji', '🙂👩‍👩‍👧‍👦🏳️‍🌈'],
   ['Cyrillic', 'Розподілений журнал, ёЇґЄ'],
   ['characters that combine', 'e\u0301 \u00e9 ﬁ \u202eright to left'],
-  ['lone surrogates', '\ud800 a \udc00 b \udfff\ud800'],
   ['a replacement character', '\ufffd'],
   ['a byte order mark', '\ufeffbom'],
   ['a prototype', '__proto__'],
@@ -265,6 +264,23 @@ describe('an odd text', () => {
           const { message: shown } = (await node.get(`/messages/${seq}`)).json();
           expect(shown === message).toBe(true);
         }
+      },
+    ),
+  );
+
+  it(
+    'of lone surrogates is refused, but an imported one is replicated, and its retry is recognised',
+    onShared(
+      () => cluster,
+      async () => {
+        const entry = { id: 'halves', message: '\ud800 a \udc00 b \udfff\ud800' };
+        const request = { method: 'POST', path: '/messages', body: JSON.stringify(entry) };
+        const headers = { 'Content-Type': 'application/json' };
+        expectProblem(await master.ask({ ...request, headers }), { status: 400, type: 'invalid-request' });
+        const { seq } = (await master.ask({ ...request, headers: { ...headers, 'Rlog-Import': 'true' } })).json();
+        appended.push(entry.message);
+        for (const node of cluster.nodes) expect((await node.get(`/messages/${seq}`)).json()).toMatchObject(entry);
+        expect((await master.ask({ ...request, headers })).status).toBe(200);
       },
     ),
   );

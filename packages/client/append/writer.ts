@@ -45,6 +45,7 @@ export interface WriterOptions {
    * - What an export adds to an entry, such as its generated id, does not count against the master's
    *   MAX_BODY_BYTES.
    * - An entry that this log has stored and then erased is skipped, and counts as repeated.
+   * - A text with a lone surrogate is stored as it is. Any other append of a new entry refuses such a text.
    */
   readonly importing?: boolean | undefined;
 }

@@ -377,6 +377,7 @@ export class Clients {
         return this.retry(attempt, timeoutMs);
       case 'unreadable':
       case 'too-many-streams':
+      case 'lone-surrogate':
       case 'no-such-entry':
         throw new BrokenInvariant(`${process.node} answers an append with ${answer.outcome}`);
     }

@@ -17,6 +17,7 @@ import type { UnmetCondition } from '#master/core/append';
 import { type Failure, isUnmetCondition, type MissingNode, type OutcomeOf, type Refusal } from '#master/core/append';
 import { UNIT_STREAMS_MAX } from '#protocol/stream';
 import type { MasterPort } from '../ports';
+import { loneSurrogateProblem } from './lone-surrogates';
 
 const REFUSALS: Readonly<Record<Refusal, ProblemKind>> = {
   'no-quorum': PROBLEM_KINDS.noQuorum,
@@ -88,6 +89,8 @@ export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lin
       return idsKnown(bodyLines ?? outcome.lines, outcome.idsFrom);
     case 'too-large':
       return notStored(tooLargeForBroker(outcome.bytesMax, bodyLines));
+    case 'lone-surrogate':
+      return notStored(loneSurrogateProblem(outcome.found, lines ? bodyLineOf : null));
     case 'too-many-streams':
       return notStored(TOO_MANY_STREAMS);
     case 'refused':

@@ -35,6 +35,16 @@ export interface AppendParams {
   readonly holds?: readonly ResumeToken[] | undefined;
   /** The checks of an atomic bulk append, in the order of their lines. */
   readonly checks?: readonly Check[] | undefined;
+  /** If this is set, the append is rejected unless it repeats entries that are in the log. */
+  readonly loneSurrogates?: readonly LoneSurrogate[] | undefined;
+}
+
+/** A text that is not valid Unicode (appends/lone-surrogates.ts). */
+export interface LoneSurrogate {
+  /** The number of the entry in its append, from 1. */
+  readonly line: number;
+  /** The field that holds the text: `message`, or `headers.` and a name. */
+  readonly path: string;
 }
 
 /** A condition on the version of a stream. It is a line of an atomic append, but writes no entry. */
@@ -202,6 +212,7 @@ export type Outcome =
   | { readonly outcome: 'ids-known'; readonly lines: readonly number[]; readonly idsFrom?: number }
   /** Each of these entries is too large for a message of `bytesMax` bytes, which is the broker's limit. */
   | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
+  | { readonly outcome: 'lone-surrogate'; readonly found: readonly LoneSurrogate[] }
   /** The entries and checks name more than `UNIT_STREAMS_MAX` streams. */
   | { readonly outcome: 'too-many-streams' };
 

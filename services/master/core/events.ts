@@ -15,7 +15,7 @@ import type { LogRecord } from '#protocol/record';
 import type { ResumeToken } from '#protocol/resume-token';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
-import type { Check, Outcome, Refused, RequestOrder } from './append';
+import type { Check, LoneSurrogate, Outcome, Refused, RequestOrder } from './append';
 import type { ForcePlan } from './election/force';
 import type { Publish } from './leadership/publish-window';
 
@@ -45,6 +45,8 @@ export interface Append {
   readonly holds?: readonly ResumeToken[] | undefined;
   /** Conditions on the versions of streams. They cannot be combined with `separate`. */
   readonly checks?: readonly Check[] | undefined;
+  /** The reason to reject the entries if they are new (`AppendParams`). It cannot be combined with `separate`. */
+  readonly loneSurrogates?: readonly LoneSurrogate[] | undefined;
   /**
    * If true, the records are not handed to the store yet, so that the appends of one event loop turn share a
    * sync. The driver must then send `flush` at the end of the turn.

@@ -30,7 +30,7 @@ export class AppendEvents {
    * order
    */
   appendOf(run: UnitRun, order: RequestOrder | undefined): Append {
-    const { entries, isBulk, writeConcern, expectedSeq = null, requestId, holds, checks } = run;
+    const { entries, isBulk, writeConcern, expectedSeq = null, requestId, holds, checks, loneSurrogates } = run;
     return {
       type: 'append',
       request: this.options.next(),
@@ -42,6 +42,7 @@ export class AppendEvents {
       order,
       holds,
       checks,
+      loneSurrogates,
       separate: !isBulk && entries.length > 1,
       // The core keeps the records back from the store until the `flush` event of `flushSoon`.
       deferFlush: true,

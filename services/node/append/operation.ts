@@ -100,7 +100,8 @@ export const APPEND_OPERATION = {
     'Idempotency-Key': 'Another way to give the `id`.',
     'Rlog-Holds':
       'Comma-separated resume tokens that the log must hold, or nothing is appended. Browsers may send it as `Last-Event-ID`.',
-    'Rlog-Import': '`true`: the NDJSON lines come from an export, whose additions do not count against the body limit.',
+    'Rlog-Import':
+      '`true`: the NDJSON lines come from an export, whose additions do not count against the body limit, and whose lone surrogates are stored.',
     'Rlog-Order': 'Keeps the overlapping requests of a producer in order: `producer=NAME, request=7, after=6`.',
   },
   body: {

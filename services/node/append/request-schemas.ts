@@ -46,7 +46,7 @@ const PRINTABLE = z.string().min(1).max(ID_LENGTH_MAX);
 /** Describes the body of a single append, and a line of a bulk append with `atomic=false`. */
 export const APPEND_BODY = z
   .strictObject({
-    message: z.string(),
+    message: z.string().describe('Any Unicode text. A lone surrogate is refused, here and in `headers`.'),
     ...PARAM_FIELDS,
     id: PRINTABLE.optional(),
     stream: z.string().regex(STREAM_NAME).optional().describe('The stream to append to. Its first entry creates it.'),

@@ -1,5 +1,7 @@
 /** Calls that the client or the master's HTTP adapter rejects: they store nothing, and they stop a writer. */
+
 import { RlogClient } from '#client/index';
+import { eventually } from '../eventually';
 import { all, type Target, toolsFor } from './target';
 
 const circular = { message: 'x', headers: {} };
@@ -76,10 +78,21 @@ export function writers(target: Target) {
     await expect(log.appendMany([], { signal: AbortSignal.abort() })).rejects.toMatchObject({ name: 'AbortedError' });
   });
 
-  it('a lone surrogate is stored as it is', async () => {
-    const entry = { message: 'a\ud800', headers: { text: '\udc00' } };
-    const receipt = await target.log.appendMany([entry], { w: 'majority' });
-    expect(await target.log.get(receipt)).toMatchObject(entry);
+  it('a lone surrogate is refused, but is imported as it is, and a consumer can park its copy', async () => {
+    const { log } = target;
+    const entry = { stream: 'halves', message: 'a\ud800', headers: { text: '\udc00' } };
+    await expect(log.appendMany([entry])).rejects.toMatchObject({ kind: 'invalid-request', stored: false });
+    const receipt = await log.writer({ importing: true }).appendMany([entry], { w: 'majority' });
+    expect(await log.get(receipt)).toMatchObject(entry);
+    const park = (_, error) => [{ stream: 'halves-parked', message: error.message }];
+    const copy = (entries) => entries.map(({ message }) => ({ stream: 'halves-copy', message }));
+    const options = { stream: 'halves', retry: { park }, onWarning: () => undefined };
+    await using _consumer = log.consume('halves-copier', options, copy);
+    await eventually('the copy is parked', async () =>
+      expect(await all(log.read({ stream: 'halves-parked' }))).toMatchObject([
+        { message: expect.stringContaining('toWellFormed()') },
+      ]),
+    );
   });
 
   it('the fields of an entry may be getters of its class', async () => {

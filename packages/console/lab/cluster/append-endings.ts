@@ -38,6 +38,7 @@ export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs
       return refused(versionConflict(request, answer.version), answer.stored ?? false);
     case 'position-ahead':
     case 'too-many-streams':
+    case 'lone-surrogate':
     case 'ids-known':
     case 'unreadable':
     case 'no-such-entry':

@@ -25,6 +25,7 @@ import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import type { WaitingClient } from '#http/wait-signal';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
+import { loneSurrogatesIn } from '#master/appends/lone-surrogates';
 import type { SeqOfId } from '#master/core/admission/idempotency';
 import { type AppendRequest, isUnmetCondition, type Outcome } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
@@ -222,7 +223,8 @@ export class Intake {
   private async submit(delivery: Delivery, request: AppendRequest): Promise<Outcome | null> {
     const { master } = this.options;
     const { writeConcern, timeoutMs, expectedSeq = null } = request;
-    const run = { at: 0, entries: [request], isBulk: false, writeConcern, timeoutMs, expectedSeq };
+    const loneSurrogates = loneSurrogatesIn([request]);
+    const run = { at: 0, entries: [request], isBulk: false, writeConcern, timeoutMs, expectedSeq, loneSurrogates };
     for (let attempt = 1; this.holds(delivery); attempt += 1) {
       if (master.readiness().ready) {
         const outcome = await new Promise<Outcome>((resolve, failed) =>

@@ -454,6 +454,7 @@ export class Admission {
     const { master } = this;
     const unsatisfiable = master.unsatisfiable(event.writeConcern);
     if (unsatisfiable !== null) return { outcome: 'unsatisfiable', ...unsatisfiable };
+    if (event.loneSurrogates !== undefined) return { outcome: 'lone-surrogate', found: event.loneSurrogates };
     const lines = master.sizeLimit.tooLarge(event.entries);
     if (lines.length > 0) return { outcome: 'too-large', lines, bytesMax: master.sizeLimit.bytesMax };
     if (hasTooManyStreams(event)) return { outcome: 'too-many-streams' };
@@ -519,7 +520,10 @@ function undecidedOf(event: Append | Await, draft: Draft | null): Undecided {
 /** Returns whether the answer is final, although the log of a later master could lead to a different one. */
 function mayBeStale(outcome: AppendAnswer, commit: number): boolean {
   if (outcome.outcome === 'id-conflict') return outcome.seq > commit;
-  return isUnmetCondition(outcome) || ['ids-known', 'id-reserved', 'unsatisfiable'].includes(outcome.outcome);
+  return (
+    isUnmetCondition(outcome) ||
+    ['ids-known', 'id-reserved', 'unsatisfiable', 'lone-surrogate'].includes(outcome.outcome)
+  );
 }
 
 function hasIds({ entries }: Append): boolean {

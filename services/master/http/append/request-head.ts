@@ -37,7 +37,10 @@ export interface RequestHead extends RequestParams, Required<Pick<AppendParams, 
    * and an `Idempotency-Key` that comes with an NDJSON body.
    */
   readonly headerFaults: readonly RequestFault[];
-  /** Whether the request has `Rlog-Import: true`, which relaxes the size limit (body-size.ts). */
+  /**
+   * Whether the request has `Rlog-Import: true`, which relaxes the size limit (body-size.ts) and allows lone
+   * surrogates.
+   */
   readonly isImport: boolean;
   /**
    * Applies the caller's grant to each entry. If no grant applies, it is undefined and entries are stored

@@ -10,6 +10,7 @@
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { messageTooLarge } from '#master/appends/answer';
+import { loneSurrogatesIn } from '#master/appends/lone-surrogates';
 import type { Single, UnitParams } from '#master/appends/request';
 import type { UnitRun } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
@@ -66,16 +67,19 @@ export class Units {
     if (isLarger(entry.message, bytesMax))
       return this.refuse(messageTooLarge(Buffer.byteLength(entry.message), bytesMax));
     const length = contentLength(entry);
+    const loneSurrogates = this.loneSurrogatesIn([entry]);
     let run = this.openRun;
     if (
       run === null ||
+      loneSurrogates !== undefined ||
       !canShare(params, run.params) ||
       run.entries.length === RUN_ENTRIES_MAX ||
       run.length + length > RUN_LENGTH_MAX
     ) {
       run = { params, entries: [], length: 0 };
-      this.openRun = run;
-      this.addRun(run, params, false);
+      // An entry that the core may reject for its text must not share its outcome with other entries.
+      this.openRun = loneSurrogates === undefined ? run : null;
+      this.addRun({ entries: run.entries, loneSurrogates }, params, false);
     }
     run.entries.push(entry);
     run.length += length;
@@ -89,7 +93,7 @@ export class Units {
     const entries = writer === undefined ? bulk.entries : yield* writer.admitUnit(bulk);
     if ('kind' in entries) return this.refuse(entries);
     this.openRun = null;
-    this.addRun({ entries, checks: bulk.checks }, params, true);
+    this.addRun({ entries, checks: bulk.checks, loneSurrogates: this.loneSurrogatesIn(entries) }, params, true);
     this.lines.set(this.count++, bulk.lines);
   }
 
@@ -119,11 +123,32 @@ export class Units {
     return this.requestHead.order?.isFailStop === true && this.problems.size > 0;
   }
 
-  private addRun({ entries, checks }: Pick<UnitRun, 'entries' | 'checks'>, params: UnitParams, isBulk: boolean): void {
+  /** An import copies what another log has stored, so its texts are taken as they are. */
+  private loneSurrogatesIn(entries: readonly NewEntry[]): UnitRun['loneSurrogates'] {
+    return this.requestHead.isImport ? undefined : loneSurrogatesIn(entries);
+  }
+
+  private addRun(
+    { entries, checks, loneSurrogates }: Pick<UnitRun, 'entries' | 'checks' | 'loneSurrogates'>,
+    params: UnitParams,
+    isBulk: boolean,
+  ): void {
     const { writeConcern, timeoutMs, expectedSeq } = params;
     const { requestId, order, holds } = this.requestHead;
     const at = this.count;
-    this.runs.push({ at, entries, isBulk, checks, writeConcern, timeoutMs, expectedSeq, requestId, order, holds });
+    this.runs.push({
+      at,
+      entries,
+      isBulk,
+      checks,
+      loneSurrogates,
+      writeConcern,
+      timeoutMs,
+      expectedSeq,
+      requestId,
+      order,
+      holds,
+    });
   }
 }
 
