@@ -30,7 +30,8 @@ export async function followGuide(place: Place, page: string): Promise<Record<st
     const script = commands.join(' && ');
     if (mark === 'install') await install(place, script);
     else if (mark === 'start') servers.push(await startCluster(place, script));
-    else if (mark === 'serve') {
+    else if (mark === 'serve' || mark === 'skip') {
+      if (mark === 'skip') await untilFailed(servers.at(-1) as Running, page);
       const service = new Running(place, script);
       servers.push(service);
       await until('the service listens', () => service.hasEnded || service.text.includes('listening'));
@@ -43,6 +44,13 @@ export async function followGuide(place: Place, page: string): Promise<Record<st
     for (const server of servers.toReversed()) await server.stop();
     if (servers[0] !== undefined) await removeVolume(place, servers[0]);
   }
+}
+
+/** Waits until the service has exited. @throws Error unless it has printed the error that the page quotes */
+async function untilFailed(service: Running, page: string): Promise<void> {
+  await until('the service exits at the invalid event', () => service.hasEnded);
+  const errorIn = (text: string): string | undefined => /InvalidValueError: entry \w+ (.*)/.exec(text)?.[1];
+  if (errorIn(service.text) !== errorIn(page)) throw new Error(`the guide quotes another error:\n${service.text}`);
 }
 
 async function install(place: Place, script: string): Promise<void> {

@@ -5,11 +5,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
 import { RlogClient } from 'replicated-log';
+import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import { ROOT } from '#tools/build';
-import { guidePage } from '#tools/transcripts/guide';
+import { listingOf } from './listing';
 import { GuideService } from './service';
 
 const LIMIT_MS = 120_000;
@@ -150,24 +151,61 @@ test(
 );
 
 test(
-  'the service skips and reports invalid events, also when it starts behind them',
+  'the service stops at each invalid event until its seq is listed, and skips nothing else but erased entries',
   onLog(async ({ log, start }) => {
-    const wrong = await log.append('{"amount":"x"}', { stream: 'order-1', type: 'paid' });
-    const text = await log.append('no JSON', { stream: 'order-2', type: 'paid' });
-    await pay(log, 3);
-    const service = await start();
-    await untilInvoice(log, 3);
-    await service.until('/readyz', /^200/);
-    expect(await service.get('/revenue')).toBe('200 {"orders":1,"total":10}');
-    expect(await log.streamInfo('invoice-1')).toMatchObject({ version: 0 });
-    expect(await service.process.end('SIGTERM')).toEqual({ code: 0, signal: null });
-    expect(service.process.said.stderr).toMatch(new RegExp(`skipped: .*entry ${wrong.seq} fails the schema: .*amount`));
-    expect(service.process.said.stderr).toContain(`entry ${text.seq} has no valid JSON value`);
+    const paid = (order, message, headers?) => ({ stream: `order-${order}`, type: 'paid', message, headers });
+    const erased = { 'rlog-erased': 'true' };
+    const expectStopAt = async ({ process }, seq) => {
+      expect(await process.exited).toEqual({ code: 1, signal: null });
+      expect(process.said.stderr).toContain(`InvalidValueError: entry ${seq} `);
+      expect((await log.streamInfo('invoices')).position ?? 0).toBeLessThan(seq);
+    };
+    const running = await start();
+    await running.until('/readyz', /^200/);
+    // One atomic append is one batch, so each invalid entry has valid neighbours in its batch.
+    const { first } = await log.appendMany([
+      paid(1, '{"amount":10}'),
+      paid(2, '{"amount":"x"}'),
+      paid(3, '', erased),
+      paid(4, '{"amout":10}', erased),
+      paid(5, '{"amount":10}', erased),
+      paid(6, '{"amount":10}'),
+    ]);
+    const [wrong, wrongMask, valid] = [first + 1, first + 3, first + 5];
+    await expectStopAt(running, wrong);
+    await expectStopAt(await start(new GuideService({ SKIP_SEQS: `${wrong}` })), wrongMask);
+
+    // The second start rebuilds the projection, while the consumer is already past the entries.
+    for (let starts = 0; starts < 2; starts += 1) {
+      const service = await start(new GuideService({ SKIP_SEQS: `${wrong},${wrongMask}, ${valid}` }));
+      await untilInvoice(log, 6);
+      await service.until('/readyz', /^200/);
+      expect(await service.get('/revenue')).toBe('200 {"orders":3,"total":30}');
+      expect(await service.process.end('SIGTERM')).toEqual({ code: 0, signal: null });
+      expect(service.process.said.stderr).toContain(`skipped: entry ${wrong} fails the schema`);
+    }
+    const invoices = await all(log.read({ prefix: 'invoice-' }));
+    expect(invoices.map(({ stream }) => stream)).toEqual(['invoice-1', 'invoice-5', 'invoice-6']);
   }),
 );
 
-test('the orders example has the watchdog of the guide', async () => {
+test(
+  'the consumer commits its running batch when the projection stops at an invalid event',
+  onLog(async ({ log, start }) => {
+    const service = await start();
+    const { begun, release } = hang(service, 'invoices');
+    await pay(log, 1);
+    await begun;
+    await log.append('no JSON', { stream: 'order-2', type: 'paid' });
+    await eventually('the service stops listening', () => expect(service.get('/livez')).rejects.toThrow());
+    release();
+    expect(await service.process.exited).toEqual({ code: 1, signal: null });
+    expect(await log.streamInfo('invoice-1')).toMatchObject({ version: 1 });
+  }),
+);
+
+test.each(['watchdog', 'checked'])('the orders example has the listing %s of the guide', async (name) => {
   const codeOf = async (text) => (await transform(text, { loader: 'ts', minifyWhitespace: true })).code;
-  const [listing] = /^\/\/ src\/watchdog\.ts\n.*?(?=^```)/ms.exec(guidePage());
-  expect(await codeOf(readFileSync(join(ROOT, 'examples/orders/watchdog.mjs'), 'utf8'))).toBe(await codeOf(listing));
+  const example = readFileSync(join(ROOT, `examples/orders/${name}.mjs`), 'utf8');
+  expect(await codeOf(example)).toBe(await codeOf(listingOf('docs/guide.md', `src/${name}.ts`)));
 });

@@ -10,10 +10,24 @@ import { build } from 'esbuild';
 import { freePorts } from '#launcher/broker/ports';
 import { eventually } from '#tests/support/eventually';
 import type { RealCluster } from '#tests/support/real/cluster';
-import { RealProcess, RUN_DIR } from '#tests/support/real/process';
+import { type Environment, RealProcess, RUN_DIR } from '#tests/support/real/process';
 import { ROOT } from '#tools/build';
 import { guidePage } from '#tools/transcripts/guide';
 import { saveListings } from '#tools/transcripts/replay';
+
+/** Bundles the folder's `./src/main.ts` into its `./main.mjs`, which uses the client of this checkout. */
+export async function bundleMain(folder: string): Promise<void> {
+  await build({
+    entryPoints: [join(folder, 'src/main.ts')],
+    outfile: join(folder, 'main.mjs'),
+    bundle: true,
+    format: 'esm',
+    platform: 'node',
+    nodePaths: [join(ROOT, 'node_modules')],
+    alias: { 'replicated-log': join(ROOT, 'dist/packages/client/index.js') },
+    external: [join(ROOT, 'dist/*')],
+  });
+}
 
 export class GuideService {
   /** Each handler's effect gets the number of entries in its batch, and the handler waits for it. */
@@ -28,6 +42,8 @@ export class GuideService {
     void this.effects[handler](Number(count)).then(() => response.end());
   }).unref();
 
+  constructor(private readonly env: Environment = {}) {}
+
   /** The cluster kills the process after the test. @param logUrl replaces the addresses of all nodes */
   async start(cluster: RealCluster, logUrl: string): Promise<this> {
     const [port] = await freePorts([undefined]);
@@ -35,7 +51,7 @@ export class GuideService {
     this.advanceClock(0);
     await once(this.effectServer.listen(0, '127.0.0.1'), 'listening');
     await this.compile(logUrl, port);
-    this.process = RealProcess.start({ name: 'service', dist: this.folder, script: 'main.mjs', env: {} });
+    this.process = RealProcess.start({ name: 'service', dist: this.folder, script: 'main.mjs', env: this.env });
     cluster.processes.push(this.process);
     await eventually('the service listens', () => expect(this.process.said.stdout).toContain('listening'));
     return this;
@@ -69,16 +85,7 @@ export class GuideService {
       const url = `http://127.0.0.1:${this.effectServer.address().port}/${handler}/`;
       this.edit(handler, /watched\(async \(\) => \{/, `$& await fetch('${url}' + entries.length);`);
     }
-    await build({
-      entryPoints: [join(this.folder, 'src/main.ts')],
-      outfile: join(this.folder, 'main.mjs'),
-      bundle: true,
-      format: 'esm',
-      platform: 'node',
-      nodePaths: [join(ROOT, 'node_modules')],
-      alias: { 'replicated-log': join(ROOT, 'dist/packages/client/index.js') },
-      external: [join(ROOT, 'dist/*')],
-    });
+    await bundleMain(this.folder);
   }
 
   private edit(listing: string, pattern: RegExp, replacement: string): void {
