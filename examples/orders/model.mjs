@@ -1,8 +1,18 @@
-/** What the service and the projection share: the connections, and how events fold into an order. */
+/** What the service and the projection share: the connections, the events, and how they fold into an order. */
 import pg from 'pg';
 import { RlogClient } from 'replicated-log';
+import { checked } from './checked.mjs';
 
-export const log = new RlogClient({ urls: (process.env.RLOG_URL ?? 'http://127.0.0.1:8000').split(',') }).json();
+/** Returns a schema for an event with this amount. A schema of Zod or Valibot would also do. */
+const withCents = (field) => (value) => {
+  if (!Number.isSafeInteger(value?.[field])) throw new TypeError(`${field} must be an integer`);
+  return value;
+};
+const schemas = { added: withCents('price'), paid: withCents('total'), forgotten: (value) => value };
+
+const urls = (process.env.RLOG_URL ?? 'http://127.0.0.1:8000').split(',');
+// An unknown type still stops `evolve`, but unlike a strict view, it lets an operator skip that entry.
+export const log = new RlogClient({ urls }).events(schemas, { strict: false });
 
 export const db = new pg.Pool({
   connectionString: process.env.DATABASE_URL,
@@ -16,7 +26,11 @@ db.on('error', () => undefined).on('connect', (client) => client.on('error', () 
 
 export const initial = () => ({ items: 0, total: 0, paid: false });
 
-export function evolve(order, { type, value }) {
-  if (type === 'added') return { ...order, items: order.items + 1, total: order.total + value.price };
-  return type === 'paid' ? { ...order, paid: true } : order;
+export function evolve(order, entry) {
+  // An operator appends this event after erasing the order (docs/operations/erasure.md). The row stays,
+  // because the service needs its version.
+  if (entry.type === 'forgotten') return { ...initial(), forgotten: true };
+  if (checked([entry]).length === 0) return order;
+  if (entry.type === 'paid') return { ...order, paid: true };
+  return { ...order, items: order.items + 1, total: order.total + entry.value.price };
 }

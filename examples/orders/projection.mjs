@@ -1,7 +1,7 @@
 /** Folds all orders into PostgreSQL, each entry exactly once. Run any number of replicas. */
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AbortedError, ConsumerError } from 'replicated-log';
+import { AbortedError, ConsumerError, InvalidValueError } from 'replicated-log';
 import { db, evolve, initial, log } from './model.mjs';
 import { isStuck, watched } from './watchdog.mjs';
 
@@ -83,6 +83,7 @@ for (; ; await sleep(1_000))
   await follow().catch((error) => {
     failure = error;
     console.error(error.message);
-    // No retry fixes a token that retention has overtaken, or a token of another log.
-    if (error instanceof ConsumerError && error.reason !== 'stop-timeout') process.exit(1);
+    // No retry fixes a token that retention has overtaken, a token of another log, or an invalid event.
+    const isTokenUnusable = error instanceof ConsumerError && error.reason !== 'stop-timeout';
+    if (isTokenUnusable || error instanceof InvalidValueError) process.exit(1);
   });

@@ -10,6 +10,7 @@ import { db, evolve, initial, log } from './model.mjs';
 class Rejected extends Error {}
 
 function decide(order, command, price) {
+  if (order.forgotten) throw new Rejected('the order was erased');
   if (order.paid) throw new Rejected('the order is already paid');
   if (command === 'pay') return [{ type: 'paid', value: { total: order.total } }];
   if (!Number.isSafeInteger(price) || price <= 0) throw new Rejected('price must be a positive integer');
