@@ -25,7 +25,7 @@ import type { Handler } from './consume/handling';
 import { Lease } from './consume/lease';
 import { type SubscribeArguments, type SubscribeOptions, type Subscriber, Subscription } from './consume/subscription';
 import { abortedError, isRefusal, RefusedError } from './errors';
-import { checked, type Names } from './options';
+import { argumentError, checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
 import { CONSISTENCY, consistencyOf, guardsOf, showsRequired } from './read/consistency';
@@ -425,7 +425,7 @@ export class RlogClient {
     options: CallOptions = {},
   ): Promise<Answer> {
     checked('call', options, CALL);
-    if (!path.startsWith('/')) throw new TypeError(`a path begins with "/", and "${path}" does not`);
+    if (!path.startsWith('/')) throw argumentError(`a path begins with "/", and "${path}" does not`);
     const content = body === undefined ? {} : { headers: JSON_TYPE, body: JSON.stringify(body) };
     return this.nodes.json({ method, path, ...content, isForMaster: true }, options);
   }

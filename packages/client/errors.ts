@@ -2,6 +2,7 @@
  * Defines the errors of the client, and builds them from responses and network failures. Each error says in
  * `stored` what became of the append.
  */
+import { showInvisible } from './names';
 import type { ProblemKind } from './problem-kind';
 import { withoutCredentials } from './transport/address';
 import { type NetworkFailure, networkFailureOf } from './transport/network-failure';
@@ -27,7 +28,7 @@ export interface Problem {
   readonly [member: string]: unknown;
 }
 
-/** The base class of the client's errors. */
+/** The base class of the client's errors. A message shows its invisible characters as `\uXXXX`. */
 export class RlogError extends Error {
   /** The ids of a failed append's entries, in order. A retry with these ids stores nothing twice. */
   declare readonly ids?: readonly string[];
@@ -48,7 +49,7 @@ export class RlogError extends Error {
     readonly stored: Stored,
     options?: ErrorOptions,
   ) {
-    super(message, options);
+    super(showInvisible(message), options);
     this.name = new.target.name;
   }
 
@@ -66,7 +67,8 @@ export class RlogError extends Error {
  * Returns a copy of the error with this message. One failure may end many calls, so an error is copied before
  * it is changed for one of them.
  */
-export function copyOf<Failure extends RlogError>(error: Failure, message: string): Failure {
+export function copyOf<Failure extends RlogError>(error: Failure, text: string): Failure {
+  const message = showInvisible(text);
   const copy = new Error(message, 'cause' in error ? { cause: error.cause } : {});
   Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object);
   return Object.assign(copy, error, { stack: error.stack?.replace(error.message, () => message) });

@@ -2,6 +2,12 @@
  * Checks the options of a call, and rejects unknown ones. A mistyped option would otherwise be ignored, so
  * that an append could resolve with another write concern than its caller wanted.
  */
+import { showInvisible } from './names';
+
+/** Returns the error for an invalid argument, if its message quotes a name that the caller has given. */
+export function argumentError(message: string): TypeError {
+  return new TypeError(showInvisible(message));
+}
 
 /** The set of a call's option names. The type makes the compiler report a name that is missing. */
 export type Names<Options> = Readonly<Record<keyof Options, true>>;
@@ -19,7 +25,7 @@ export function checked<Options extends object>(call: string, options: Options, 
     throw new TypeError(`timeoutMs must be a number of milliseconds, not ${timeoutMs}`);
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(names, name));
   if (unknown === undefined) return options;
-  throw new TypeError(`${call} has no option ${unknown}; it has ${Object.keys(names).join(', ')}`);
+  throw argumentError(`${call} has no option ${unknown}; it has ${Object.keys(names).join(', ')}`);
 }
 
 /** @throws TypeError unless each option is undefined or a whole number of 1 or more */

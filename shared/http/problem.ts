@@ -4,6 +4,7 @@
  * catches and sends.
  */
 import type { Context } from 'koa';
+import { showInvisible } from '#protocol/names';
 import { StorageError } from '#storage/log-store';
 import { isRepairing } from '#storage/storage-fault';
 import { PROBLEM_KINDS, type ProblemKind } from './problem-kinds';
@@ -37,9 +38,18 @@ export function invalidRequest(errors: readonly RequestFault[]): Problem {
   return { kind: PROBLEM_KINDS.invalidRequest, detail, members: { errors } };
 }
 
-/** Returns the JSON body of a response with this problem. */
+/**
+ * Returns the JSON body of a response with this problem. `detail` shows the invisible characters of the names
+ * in it, whereas the other fields keep theirs for programs.
+ */
 export function problemBody({ kind, detail, members }: Problem): string {
-  return JSON.stringify({ type: `/problems/${kind.name}`, title: kind.title, status: kind.status, detail, ...members });
+  return JSON.stringify({
+    type: `/problems/${kind.name}`,
+    title: kind.title,
+    status: kind.status,
+    detail: showInvisible(detail),
+    ...members,
+  });
 }
 
 /** Answers the request with this problem. */

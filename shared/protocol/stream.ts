@@ -3,6 +3,8 @@
  * A consumer is a stream whose entries carry a position.
  */
 
+import { showInvisible } from './names';
+
 /**
  * The pattern of a stream's name. Such a name needs no escaping in a URL path, a JSON string, a metric label
  * or a shell.
@@ -33,7 +35,11 @@ export interface StreamPosting {
 /** Checks a stream's name. Returns the fault as a phrase that follows the field's name, or null. */
 export function streamNameFault(name: string): string | null {
   if (STREAM_NAME.test(name)) return null;
-  return 'must have 1 to 128 characters from A-Z a-z 0-9 . _ : @ - and begin with a letter or digit';
+  const rule = 'must have 1 to 128 characters from A-Z a-z 0-9 . _ : @ - and begin with a letter or digit';
+  // A name with an invisible character seems to follow the rule, so the rule alone would not help.
+  const start = name.slice(0, 128).replace(/\p{Cs}$/u, '');
+  const shown = showInvisible(start);
+  return shown === start ? rule : `${rule}, but is "${shown}"`;
 }
 
 const encoder = new TextEncoder();
@@ -47,7 +53,7 @@ export function headersFault(headers: unknown): string | null {
   for (const [name, value] of members) {
     if (!HEADER_NAME.test(name)) {
       const rule = 'a name has 1 to 64 characters from a-z 0-9 . _ - and begins with a letter';
-      return `has the invalid name ${JSON.stringify(name.slice(0, 80))}: ${rule}`;
+      return `has the invalid name ${showInvisible(JSON.stringify(name.slice(0, 80)))}: ${rule}`;
     }
     if (typeof value !== 'string') return `must have a string as the value of "${name}"`;
     length += value.length;

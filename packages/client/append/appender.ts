@@ -20,6 +20,7 @@
  *
  * The appender of a writer is *fail-stop*: it stores no entry after one that has failed or was lost.
  */
+
 import type { BulkReceipt, Receipt } from '../answers';
 import {
   AbortedError,
@@ -30,6 +31,7 @@ import {
   TimeoutError,
   UnreachableError,
 } from '../errors';
+import { argumentError } from '../options';
 import type { Position } from '../position';
 import { Attempt } from '../transport/attempt';
 import type { Timer } from '../transport/clock';
@@ -155,7 +157,7 @@ export class Appender {
     const { expectedSeq, stream, type, headers, expectedVersion, position } = options;
     const line = { message, id, expectedSeq, stream, type, headers, expectedVersion, position };
     const fault = entryFault(line);
-    if (fault !== null) throw new TypeError(fault);
+    if (fault !== null) throw argumentError(fault);
     const body = JSON.stringify(line);
     const content = { body, isBulk: false, count: 1, options: { ...options } };
     return this.enqueue(content, [id], id === options.id).receipt as Promise<Receipt>;
@@ -164,9 +166,9 @@ export class Appender {
   /** @param token a resume token. If it is given, the entries are appended only to a log that holds it. */
   appendMany(lines: readonly BulkLine[], options: AppendOptions, token?: string): Promise<BulkReceipt> {
     const holds = token === undefined ? undefined : parseToken(token);
-    if (holds === null) throw new TypeError(`"${token}" is not a resume token`);
+    if (holds === null) throw argumentError(`"${token}" is not a resume token`);
     const fault = membersFault({ expectedSeq: options.expectedSeq });
-    if (fault !== null) throw new TypeError(fault);
+    if (fault !== null) throw argumentError(fault);
     if (lines.length === 0) return this.appendNothing(options);
     const { body, ids, hasGivenId } = this.encode(lines);
     const content = { body, isBulk: true, count: lines.length, options: { ...options }, holds };

@@ -4,7 +4,7 @@
  * The master validates the values that reach it. A value that `JSON.stringify` would drop or change, such as
  * a Map or a Date, would never reach it intact, so the client rejects such values here.
  */
-import type { Names } from '../options';
+import { argumentError, type Names } from '../options';
 import { type BulkLine, isCheck } from './check-lines';
 import type { AppendOptions, BulkOptions, NewEntry } from './pending-append';
 
@@ -41,7 +41,7 @@ export function linesOf<Line extends BulkLine>(messages: readonly (string | Line
       throw new TypeError(`line ${at + 1} must be a string or an entry object, not ${kindOf(each)}`);
     const line = copyOf(each);
     const fault = isCheck(line) ? membersFault(line) : entryFault(line);
-    if (fault !== null) throw new TypeError(`line ${at + 1}: ${fault}`);
+    if (fault !== null) throw argumentError(`line ${at + 1}: ${fault}`);
     return line;
   });
 }

@@ -1,6 +1,6 @@
 /** Validates the filters of reads, tails and consumers, and turns them into a query. */
 import { RlogError } from '../errors';
-import type { Names } from '../options';
+import { argumentError, type Names } from '../options';
 
 /**
  * Selects some of the entries of a read or a tail. An entry must match every option that is given. No index
@@ -86,7 +86,7 @@ export function withPositionsDefault<Options extends Filter>(options: Options): 
 function prefixValues(prefix: string | readonly string[]): readonly string[] {
   if (Array.isArray(prefix)) return alternatives('prefix', prefix);
   if (isText(prefix)) return [prefix];
-  throw new TypeError(`prefix must be a non-empty string, or an array of them, not ${JSON.stringify(prefix)}`);
+  throw argumentError(`prefix must be a non-empty string, or an array of them, not ${JSON.stringify(prefix)}`);
 }
 
 /**
@@ -95,7 +95,7 @@ function prefixValues(prefix: string | readonly string[]): readonly string[] {
  */
 function alternatives(name: string, given: readonly string[]): readonly string[] {
   if (!(Array.isArray(given) && given.length > 0 && [...given].every(isText)))
-    throw new TypeError(`${name} must be an array of one or more non-empty strings, not ${JSON.stringify(given)}`);
+    throw argumentError(`${name} must be an array of one or more non-empty strings, not ${JSON.stringify(given)}`);
   const values = [...new Set<string>(given)];
   if (values.length > VALUES_MAX)
     throw new TypeError(`${name} must have at most ${VALUES_MAX} members, not ${values.length}`);
@@ -116,8 +116,8 @@ function headerPairs(headers: Readonly<Record<string, string>>): string[] {
   if (Object.prototype.toString.call(headers) !== '[object Object]')
     throw new TypeError('headers must be an object of strings, such as { customer: "c-7" }');
   return Object.entries(headers).map(([name, value]) => {
-    if (typeof value !== 'string') throw new TypeError(`headers must have a string as the value of "${name}"`);
-    if (name.includes(':')) throw new TypeError(`the name of a header cannot contain ":", as "${name}" does`);
+    if (typeof value !== 'string') throw argumentError(`headers must have a string as the value of "${name}"`);
+    if (name.includes(':')) throw argumentError(`the name of a header cannot contain ":", as "${name}" does`);
     return `${name}:${value}`;
   });
 }

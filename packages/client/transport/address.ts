@@ -1,6 +1,7 @@
 /**
  * Parses the addresses of nodes as users write them. The client and the command line both use these rules.
  */
+import { argumentError } from '../options';
 
 /**
  * Returns an address as a URL: `localhost:8000` becomes `http://localhost:8000`. Returns null if the result
@@ -35,7 +36,7 @@ export function baseUrlsOf(urls: readonly string[]): readonly string[] {
       throw new TypeError(
         'urls must be http:// or https:// URLs without a user name or password: use the token option',
       );
-    if (url === null) throw new TypeError(`urls must be http:// or https:// URLs, and "${address}" is none`);
+    if (url === null) throw argumentError(`urls must be http:// or https:// URLs, and "${address}" is none`);
     return new URL(url).href.replace(/\/+$/, '');
   });
 }

@@ -14,6 +14,7 @@ import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import { isSuccess, receiptOf } from '#master/appends/receipt';
 import type { Outcome } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
+import { showInvisible } from '#protocol/names';
 import { HEADERS_BYTES_MAX } from '#protocol/stream';
 import { isFalseUuid, isIdProperty } from '../id-properties';
 import type { QueuePublisher } from '../queue-publisher';
@@ -117,7 +118,7 @@ export function moveTo(
   const reason = {
     status: problem.kind.status,
     problem: problem.kind.name,
-    detail: problem.detail.slice(0, VALUE_LENGTH_MAX),
+    detail: showInvisible(problem.detail).slice(0, VALUE_LENGTH_MAX),
   };
   const takenBytes = RESERVED_BYTES + Buffer.byteLength(reason.detail + JSON.stringify(user));
   const room = Math.min(publisher.frameBytesMax, ENCODED_BYTES_MAX) - takenBytes;
