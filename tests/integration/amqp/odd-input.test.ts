@@ -64,7 +64,9 @@ const APPENDED: Readonly<Record<string, RawProperties>> = {
   'CC and BCC': headers(['CC', joined('A', hex('00000006'), text('x'))], ['BCC', joined('A', hex('00000000'))]),
   'a trace context that is not text': headers(['traceparent', nestedArrays(3)], ['tracestate', joined('V')]),
   'properties at their limits': {
-    ...Object.fromEntries(['contentType', 'contentEncoding', 'type', 'appId'].map((name) => [name, notUtf8(255)])),
+    ...Object.fromEntries(['contentEncoding', 'appId'].map((name) => [name, notUtf8(255)])),
+    contentType: 'x'.repeat(255),
+    type: 'x'.repeat(128),
     priority: hex('ff'),
     timestamp: notUtf8(8),
     expiration: '4000000000',
@@ -79,6 +81,8 @@ const REJECTED: Readonly<Record<string, RawProperties>> = {
   'many long headers that are not UTF-8': many(40, (at) => [`rlog-${at}`.padEnd(255, 'x'), text(notUtf8(2_500))]),
   'every field type as entry headers': headers(['rlog-headers', joined('F', table(EVERY_TYPE))]),
   'a table with amqplib’s type marker as w': headers(['w', joined('F', table([['!', text('timestamp')]]))]),
+  'a type that is not UTF-8': { type: notUtf8(255) },
+  'a content type that is not UTF-8': { contentType: notUtf8(255) },
   'an id that is not UTF-8': { messageId: notUtf8(255), correlationId: notUtf8(255), contentType: notUtf8(255) },
 };
 

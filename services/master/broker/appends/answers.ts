@@ -30,9 +30,9 @@ const VALUE_LENGTH_MAX = 1_000;
 const ENCODED_BYTES_MAX = 64 * 1024;
 /**
  * The properties of a rejected copy must fit into one frame. This many bytes are reserved for the frame's own
- * fields, the two ids, the content type, and the headers `status` and `problem`.
+ * fields, the two ids, the type, the content type, and the headers `status` and `problem`.
  */
-const RESERVED_BYTES = 1024;
+const RESERVED_BYTES = 1280;
 /** The encoded size of a header's name length, type tag and value length. */
 const HEADER_OVERHEAD_BYTES = 6;
 
@@ -112,7 +112,7 @@ export function moveTo(
   { properties, content }: AppendMessage,
   { problem, publisher }: { readonly problem: Problem; readonly publisher: QueuePublisher },
 ): Promise<void> {
-  const { messageId, correlationId, contentType, userId } = properties;
+  const { messageId, correlationId, type, contentType, userId } = properties;
   // The user id becomes a header, because the broker would check the property against this node's login.
   const user = isShortString(userId) ? { user_id: userId } : {};
   const reason = {
@@ -125,6 +125,7 @@ export function moveTo(
   const ids = idsOf({ messageId, correlationId });
   const copyProperties = {
     ...ids,
+    ...(isShortString(type) ? { type } : {}),
     ...(isShortString(contentType) ? { contentType } : {}),
     headers: { ...copiedHeaders(properties.headers, room), ...ids.headers, ...user, ...reason },
     persistent: true,

@@ -24,6 +24,9 @@ export const ENTRY_HEADERS = {
 
 const NAMES: readonly string[] = Object.values(ENTRY_HEADERS);
 
+/** The fault of a text with U+FFFD, which amqplib substitutes for invalid bytes. */
+export const NOT_UTF8 = 'must be UTF-8, without U+FFFD';
+
 /** Returns true if a header is meant for the log, even if its name is unknown. */
 export function hasPrefix(name: string): boolean {
   return /^rlog-/i.test(name);
@@ -49,10 +52,7 @@ export function headerFaults(headers: Headers): readonly RequestFault[] {
     return [{ path: '', message: `the headers are nested deeper than ${JSON_DEPTH_MAX} levels` }];
   const unknown = Object.keys(headers).filter((name) => hasPrefix(name) && !NAMES.includes(name));
   const notUtf8 = NAMES.filter((name) => name in headers && hasReplacementCharacter(headers[name]));
-  return [
-    ...unknownNames(unknown, NAMES),
-    ...notUtf8.map((path) => ({ path, message: 'must be UTF-8, without U+FFFD' })),
-  ];
+  return [...unknownNames(unknown, NAMES), ...notUtf8.map((path) => ({ path, message: NOT_UTF8 }))];
 }
 
 /** Returns true if the value has U+FFFD at any depth, which decoding substitutes for invalid UTF-8. */

@@ -38,7 +38,7 @@ import type { QueuePublisher } from '../queue-publisher';
 import { answerOf, answerTo, moveTo, problemAnswer, type QueueAppendAnswer } from './answers';
 import type { DirectReplies } from './direct-replies';
 import { type Disposition, dispositionOf } from './disposition';
-import { type AppendMessage, entryIn, readAppend } from './message';
+import { type AppendMessage, entryIn, lacksTypeHeader, readAppend } from './message';
 import { RemovedDelivery } from './screening';
 import { authorize, mayLookUp } from './user-grant';
 
@@ -55,6 +55,9 @@ const RETRY_AFTER_ERROR_MS = 1_000;
  * may be lost with its connection.
  */
 const LAST_REDELIVERIES: readonly unknown[] = [16, 17, 18, 19, 20];
+
+/** No log can reach this `expectedSeq`, so an append with it can only find an entry, and never create one. */
+const LOOKUP_ONLY = Number.MAX_SAFE_INTEGER;
 
 /** The reason on a precautionary copy. The original message is still processed as usual. */
 const AT_DELIVERY_LIMIT: Problem = {
@@ -189,7 +192,7 @@ export class Intake {
     if ('problem' in parsed) return this.reject(delivery, parsed.problem);
     const request = authorize(parsed.request, delivery.message, this.options);
     if ('kind' in request) return this.reject(delivery, request);
-    const outcome = await this.submit(delivery, request);
+    const outcome = await this.append(delivery, request);
     if (outcome === null) return false;
     const disposition = dispositionOf(outcome);
     // `later` means that this master cannot append the message, or cannot tell whether it did. The client
@@ -214,6 +217,25 @@ export class Intake {
     }
     // In another epoch the seq may belong to another entry.
     return this.holds(delivery);
+  }
+
+  /**
+   * Appends the request, or finds the entry of an earlier delivery. Returns null if the delivery must return
+   * to the queue.
+   *
+   * A master of 0.9.0 ignores the property `type`, so an entry that it has stored conflicts with its own
+   * message. Told of a conflict, the client would append the message again under a new id. The entry is
+   * therefore also compared without that type.
+   */
+  private async append(delivery: Delivery, request: AppendRequest): Promise<Outcome | null> {
+    const outcome = await this.submit(delivery, request);
+    const mayBeUntyped =
+      outcome?.outcome === 'id-conflict' && request.type !== undefined && lacksTypeHeader(delivery.message);
+    if (!mayBeUntyped) return outcome;
+    const untyped = await this.submit(delivery, { ...request, type: undefined, expectedSeq: LOOKUP_ONLY });
+    // The condition is checked only if the id is new, so a truncation has just removed the conflicting entry.
+    if (untyped?.outcome === 'wrong-expected-seq') return null;
+    return untyped?.outcome === 'id-conflict' ? outcome : untyped;
   }
 
   /**
@@ -283,9 +305,8 @@ export class Intake {
   private async earlierDisposition(delivery: Delivery): Promise<Disposition | null> {
     const entry = entryIn(delivery.message);
     if (typeof entry?.id !== 'string' || this.options.seqOfId(entry.id) === null) return null;
-    // No log can reach this `expectedSeq`, so the repeated append cannot create a new entry.
-    const params = { writeConcern: 'majority', timeoutMs: null, expectedSeq: Number.MAX_SAFE_INTEGER } as const;
-    const outcome = await this.submit(delivery, { ...entry, ...params });
+    const params = { writeConcern: 'majority', timeoutMs: null, expectedSeq: LOOKUP_ONLY } as const;
+    const outcome = await this.append(delivery, { ...entry, ...params });
     return outcome === null ? { is: 'later' } : dispositionOf(outcome);
   }
 

@@ -3,7 +3,8 @@
  * `message_id` is the entry's id. The id is required, so that a redelivery is recognized as the same append.
  *
  * The headers `w`, `timeoutMs` and `expectedSeq` correspond to the query of `POST /messages`, and the same
- * schema validates both. The entry's other fields come from `rlog-` headers (entry-headers.ts).
+ * schema validates both. The entry's other fields come from `rlog-` headers (entry-headers.ts), or else
+ * from the properties `type` and `content_type` (entry-properties.ts).
  *
  * Any other header is ignored, because it belongs to the client's library, a tracer or a shovel. The
  * exception is a name that looks like a misspelling of a known header. That message is rejected, so that the
@@ -20,7 +21,8 @@ import type { AppendRequest } from '#master/core/append';
 import { APPEND_QUERY } from '#node/append/request-schemas';
 import { nearestName } from '#process/nearest';
 import { type EveryField, fieldFaults, type NewEntry } from '#protocol/entry';
-import { ENTRY_HEADERS, fieldsIn, hasPrefix, headerFaults } from './entry-headers';
+import { ENTRY_HEADERS, fieldsIn, hasPrefix, headerFaults, NOT_UTF8 } from './entry-headers';
+import { withProperties } from './entry-properties';
 
 /** The headers that correspond to query parameters. */
 const PARAMETER_NAMES = ['w', 'timeoutMs', 'expectedSeq'];
@@ -48,8 +50,7 @@ export function readAppend(
   const faults: RequestFault[] = [];
   if (id === undefined) faults.push({ path: 'message_id', message: 'must be given: it is the id of the entry' });
   // amqplib replaces invalid bytes with U+FFFD, so two different ids could be taken for the same id.
-  if (typeof id === 'string' && id.includes('\ufffd'))
-    faults.push({ path: 'message_id', message: 'must be UTF-8, without U+FFFD' });
+  if (typeof id === 'string' && id.includes('\ufffd')) faults.push({ path: 'message_id', message: NOT_UTF8 });
   if (!isUtf8(content)) faults.push({ path: '', message: 'the body is not UTF-8' });
   if (isQueueOf(logName, replyToOf({ properties }) ?? ''))
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
@@ -59,19 +60,26 @@ export function readAppend(
   const params =
     'faults' in parsedQuery ? { query: null, faults: parsedQuery.faults } : { query: parsedQuery.data, faults: [] };
   const single = readSingle(fieldsOf({ properties, content }), { ...params, defaultWriteConcern: 'majority' });
-  if ('faults' in single) faults.push(...single.faults.map(inAmqpWords));
-  if (faults.length > 0 || 'faults' in single) return { problem: invalidRequest(faults) };
-  return { request: Object.assign(single.entry, single.params) };
+  if ('faults' in single) return { problem: invalidRequest([...faults, ...single.faults.map(inAmqpWords)]) };
+  const described = withProperties(single.entry, properties);
+  faults.push(...described.faults);
+  if (faults.length > 0) return { problem: invalidRequest(faults) };
+  return { request: Object.assign(described.entry, single.params) };
 }
 
 /**
- * Returns the message's entry, without checking its size or write concern. Returns null if the entry is
- * malformed, in which case no master can have appended it.
+ * Returns the message's entry, without checking its size or write concern, and without its invalid
+ * properties. Returns null if the entry is malformed, in which case no master can have appended it.
  */
 export function entryIn(message: AppendMessage): NewEntry | null {
   const fields = fieldsOf(message);
   const isValid = fields.id !== undefined && isUtf8(message.content) && fieldFaults(fields).length === 0;
-  return isValid ? (fields as NewEntry) : null;
+  return isValid ? withProperties(fields as NewEntry, message.properties).entry : null;
+}
+
+/** Returns true if the type of the message's entry can only come from the property `type`. */
+export function lacksTypeHeader({ properties }: AppendMessage): boolean {
+  return fieldsIn(properties.headers ?? {}).type === undefined;
 }
 
 function fieldsOf({ properties, content }: AppendMessage): EveryField<NewEntry> {

@@ -379,3 +379,44 @@ test.each([
   expect(answers()[1]).toMatchObject({ status: 400, ...said });
   expect(broker.queueOf(rejectedAppendsQueue).messages).toHaveLength(said.stored ? 0 : 1);
 });
+
+/** Publishes a message with these properties, and resolves with its answer. */
+async function answerTo(message: string, properties: object) {
+  const count = answers().length;
+  broker.publish(appendsQueue, message, { headers: { w: 1 }, replyTo: 'answers', ...properties });
+  await eventually('it is answered', () => {
+    if (lastBatch !== null) ackAll();
+    expect(answers()).toHaveLength(count + 1);
+  });
+  return answers().at(-1);
+}
+
+test('the retry of a message whose type property was not stored is a duplicate', async () => {
+  await answerTo('one', { messageId: 'a' });
+  expect(await answerTo('one', { messageId: 'a', type: 'paid' })).toMatchObject({ answered: 200, seq: 1 });
+  for (const invalid of [{ type: 'x'.repeat(200) }, { type: 'paid', contentType: '\ufffd' }])
+    expect(await answerTo('one', { messageId: 'a', ...invalid })).toMatchObject({
+      answered: 400,
+      stored: true,
+      seq: 1,
+    });
+  expect(queue.rejected).toBe(0);
+  expect(await answerTo('other', { messageId: 'a', type: 'paid' })).toMatchObject({ answered: 409 });
+  expect(await answerTo('one', { messageId: 'a', headers: { 'rlog-type': 'paid' } })).toMatchObject({ answered: 409 });
+  expect(await entries()).toEqual(['one']);
+});
+
+test('a stored type property is compared', async () => {
+  expect(await answerTo('one', { messageId: 'a', type: 'paid' })).toMatchObject({ answered: 201, type: 'paid' });
+  expect(await answerTo('one', { messageId: 'a', type: 'paid' })).toMatchObject({ answered: 200 });
+  expect(await answerTo('one', { messageId: 'a', type: 'sent' })).toMatchObject({ answered: 409 });
+});
+
+test('a lone surrogate in a header is rejected, unless the message repeats an entry', async () => {
+  const headers = { w: 1, 'rlog-headers': '{"k":"\\ud83c"}' };
+  const refusal = { answered: 400, stored: false, detail: expect.stringMatching(/^headers.k: has a lone surrogate/) };
+  expect(await answerTo('one', { messageId: 'a', headers })).toMatchObject(refusal);
+  await answerTo('one', { messageId: 'a' });
+  expect(await answerTo('one', { messageId: 'a', headers })).toMatchObject({ answered: 200 });
+  expect(queue.rejected).toBe(1);
+});
