@@ -39,6 +39,7 @@ import { sendRefusal } from './refusal';
 import { ResponseHeaders } from './response-headers';
 import { type CutOffCause, cutOffStalled, READER_CUT_OFF } from './stalled-reader';
 import { textResponseOf, writeText } from './text-response';
+import { unreadHeaders } from './unread-headers';
 
 /** The settings of a node that its HTTP adapter needs. Without `host`, the `Host` header is not checked. */
 export interface HttpAdapterSettings extends Partial<Address> {
@@ -208,7 +209,7 @@ async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<v
 /** Answers a CORS preflight, or else refuses, forwards or routes the request. The result may be a promise. */
 function handle({ headers, guard, direct, forward, node }: HttpAdapter, ctx: Context, next: Next): unknown {
   if (headers.answerPreflight(ctx)) return undefined;
-  const refusal = guard(ctx) ?? (node === undefined ? null : wrongLog(ctx, node));
+  const refusal = guard(ctx) ?? (node === undefined ? null : wrongLog(ctx, node)) ?? unreadHeaders(ctx);
   if (refusal !== null) return sendRefusal(ctx, refusal);
   const forwarded = forward?.(ctx);
   if (forwarded) {

@@ -67,10 +67,12 @@ export function ownLogId(node: LogHolder): string | null {
  * after a restore, its nodes redirect it to the new log.
  */
 export function wrongLog(ctx: Context, node: LogHolder): Problem | null {
-  const expectedLog = (ctx.state.expectedLog as string | undefined) ?? ctx.req.headers[LOG_HEADER];
-  if (expectedLog === undefined) return null;
+  const inPath = ctx.state.expectedLog as string | undefined;
+  const inHeader = ctx.req.headers[LOG_HEADER];
+  if (inPath === undefined && inHeader === undefined) return null;
   const log = ownLogId(node);
-  if (log === expectedLog) return null;
+  const expectedLog = [inPath, inHeader].find((named) => named !== undefined && named !== log);
+  if (expectedLog === undefined) return null;
   const held = log === null ? 'no log yet' : `the log ${log}`;
   const detail = `this request is for the log ${expectedLog}, but it has reached a node that holds ${held}. Send it to the master of that log, or give that log's nodes a PUBLIC_URL that leads to them`;
   return { kind: PROBLEM_KINDS.wrongLog, detail, members: { log, expectedLog } };

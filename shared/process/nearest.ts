@@ -13,11 +13,11 @@ const ERRORS_MAX = 3;
  * Returns the name that is nearest to `typed`, or null if none is near enough to suggest. The distance
  * ignores case. An exact prefix of a name counts as one error if it has at least four characters.
  */
-export function nearestName(typed: string, names: readonly string[]): string | null {
+export function nearestName(typed: string, names: readonly string[], errorsMax: number = ERRORS_MAX): string | null {
   const byDistance = names
     // `typed` can be megabytes long, which makes its distance costly to compute. A much shorter name is too
     // far away in any case, so it is skipped.
-    .filter((name) => typed.length <= name.length + ERRORS_MAX)
+    .filter((name) => typed.length <= name.length + errorsMax)
     .map((name) => ({
       name,
       distance: name.startsWith(typed) && typed.length > 3 ? 1 : distanceOf(typed.toLowerCase(), name.toLowerCase()),
@@ -25,7 +25,7 @@ export function nearestName(typed: string, names: readonly string[]): string | n
     .sort((a, b) => a.distance - b.distance);
   const [nearest] = byDistance;
   if (nearest === undefined) return null;
-  const toleratedErrors = Math.max(1, Math.min(ERRORS_MAX, typed.length / CHARACTERS_PER_ERROR));
+  const toleratedErrors = Math.max(1, Math.min(errorsMax, typed.length / CHARACTERS_PER_ERROR));
   return nearest.distance <= toleratedErrors ? nearest.name : null;
 }
 

@@ -41,7 +41,7 @@ import type { Nodes } from '../transport/nodes';
 import { PROMPT_RESPONSE_MS_MAX } from '../transport/prober';
 import { isDenial, mayDifferOnRetry } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
-import { entryFault, membersFault } from './arguments';
+import { copyOfOptions, entryFault, membersFault } from './arguments';
 import { CallToken, TokenChanges } from './call-token';
 import { type BulkLine, isCheck } from './check-lines';
 import { Gathering } from './gathering';
@@ -159,7 +159,7 @@ export class Appender {
     const fault = entryFault(line);
     if (fault !== null) throw argumentError(fault);
     const body = JSON.stringify(line);
-    const content = { body, isBulk: false, count: 1, options: { ...options } };
+    const content = { body, isBulk: false, count: 1, options: copyOfOptions(options) };
     return this.enqueue(content, [id], id === options.id).receipt as Promise<Receipt>;
   }
 
@@ -171,7 +171,7 @@ export class Appender {
     if (fault !== null) throw argumentError(fault);
     if (lines.length === 0) return this.appendNothing(options);
     const { body, ids, hasGivenId } = this.encode(lines);
-    const content = { body, isBulk: true, count: lines.length, options: { ...options }, holds };
+    const content = { body, isBulk: true, count: lines.length, options: copyOfOptions(options), holds };
     return this.enqueue(content, ids, hasGivenId).receipt.then(
       (receipt) => ({ ...receipt, id: ids.at(-1) }) as BulkReceipt,
     );
@@ -184,7 +184,7 @@ export class Appender {
   appendEach(entries: readonly NewEntry[], options: AppendOptions): Promise<EachReceipt> {
     if (entries.some(isCheck)) throw new TypeError('appendEach takes no check: it guards the entries of an appendMany');
     const { body, ids, hasGivenId } = this.encode(entries);
-    const content = { body, isBulk: false, count: ids.length, options: { ...options } };
+    const content = { body, isBulk: false, count: ids.length, options: copyOfOptions(options) };
     const append = this.enqueue(content, ids, hasGivenId);
     return append.receipt.then(() => append.summary);
   }

@@ -20,8 +20,20 @@ export const APPEND: Names<AppendOptions> = {
   position: true,
 };
 
-/** The members that a line can have. */
-const FIELDS = ['message', 'id', 'stream', 'type', 'headers', 'expectedVersion', 'position', 'check'] as const;
+const OPTIONS = Object.keys(APPEND);
+
+/** The members that a line can have. Only a line of `appendEach` can have `expectedSeq`. */
+const FIELDS = [
+  'message',
+  'id',
+  'stream',
+  'type',
+  'headers',
+  'expectedVersion',
+  'expectedSeq',
+  'position',
+  'check',
+] as const;
 /**
  * The members that must not be null. The master treats null as absent, so the append would lose its
  * condition. JSON also writes NaN as null, which is why `membersFault` rejects numbers that are not finite.
@@ -57,10 +69,19 @@ export function entryFault(entry: NewEntry): string | null {
  * a stream or a condition.
  */
 export function copyOf<Line extends object>(line: Line): Line {
-  const copy: Record<string, unknown> = { ...(line as object) };
-  if (Object.getPrototypeOf(line) !== Object.prototype)
-    for (const name of FIELDS) if (name in line) copy[name] = (line as Record<string, unknown>)[name];
-  return copy as Line;
+  return withInherited(line, FIELDS);
+}
+
+/** Returns a shallow copy of an append's options, including those that are getters of a class instance. */
+export function copyOfOptions<Options extends BulkOptions>(options: Options): Options {
+  return withInherited(options, OPTIONS);
+}
+
+function withInherited<Given extends object>(given: Given, names: readonly string[]): Given {
+  const copy: Record<string, unknown> = { ...(given as object) };
+  if (Object.getPrototypeOf(given) !== Object.prototype)
+    for (const name of names) if (name in given) copy[name] = (given as Record<string, unknown>)[name];
+  return copy as Given;
 }
 
 /**

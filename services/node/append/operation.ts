@@ -94,7 +94,7 @@ const ATOMIC = BULK_QUERY.shape.atomic
 export const APPEND_OPERATION = {
   summary: 'Append an entry, or many',
   description:
-    'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line, and with `atomic=lines` that append may have several `entries`.',
+    'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line, and with `atomic=lines` that append may have several `entries`. A header that looks like a condition but is none, such as `If-Match` or `Expected-Version`, gets 400.',
   query: z.strictObject({ ...APPEND_QUERY.shape, ...BULK_QUERY.shape, atomic: ATOMIC }),
   headers: {
     'Idempotency-Key': 'Another way to give the `id`.',

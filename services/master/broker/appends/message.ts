@@ -7,7 +7,7 @@
  * from the properties `type` and `content_type` (entry-properties.ts).
  *
  * Any other header is ignored, because it belongs to the client's library, a tracer or a shovel. The
- * exception is a name that looks like a misspelling of a known header. That message is rejected, so that the
+ * exception is a name that looks like a misspelling of a known header, or like a condition (unread-headers.ts). That message is rejected, so that the
  * client's intent is not silently ignored.
  */
 import { isUtf8 } from 'node:buffer';
@@ -23,6 +23,7 @@ import { nearestName } from '#process/nearest';
 import { type EveryField, fieldFaults, type NewEntry } from '#protocol/entry';
 import { ENTRY_HEADERS, fieldsIn, hasPrefix, headerFaults, NOT_UTF8 } from './entry-headers';
 import { withProperties } from './entry-properties';
+import { meantIn, unreadHeaderFaults } from './unread-headers';
 
 /** The headers that correspond to query parameters. */
 const PARAMETER_NAMES = ['w', 'timeoutMs', 'expectedSeq'];
@@ -55,6 +56,9 @@ export function readAppend(
   if (isQueueOf(logName, replyToOf({ properties }) ?? ''))
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
   faults.push(...headerFaults(properties.headers ?? {}));
+  const given = appendHeadersOf(properties.headers);
+  const unread = Object.keys(given).filter((name) => !hasPrefix(name) && !resemblesParameter(name));
+  faults.push(...unreadHeaderFaults(unread, { ...given, message_id: id }));
   const query = textsOf(properties.headers, (name) => !hasPrefix(name) && resemblesParameter(name));
   const parsedQuery = parseQuery(APPEND_QUERY, query);
   const params =
@@ -99,7 +103,10 @@ export function isQueueOf(logName: string, queue: string): boolean {
  * because AMQP has a dozen number types and some clients send numbers as text.
  */
 export function appendHeadersOf(headers: unknown): Query {
-  return textsOf(headers, (name) => hasPrefix(name) || resemblesParameter(name));
+  return textsOf(
+    headers,
+    (name) => hasPrefix(name) || resemblesParameter(name) || meantIn(headers as Query, name) !== null,
+  );
 }
 
 function textsOf(headers: unknown, isWanted: (name: string) => boolean): Query {

@@ -24,7 +24,8 @@ const INVALID: ReadHolds = {
 };
 
 export function readHoldsHeader({ headers }: IncomingMessage): ReadHolds {
-  const text = headers['rlog-holds'] ?? headers['last-event-id'];
+  const { 'rlog-holds': own, 'last-event-id': inBrowser } = headers;
+  const text = own === undefined || inBrowser === undefined ? (own ?? inBrowser) : `${own},${inBrowser}`;
   if (typeof text !== 'string') return NO_HOLDS;
   const holds: ResumeToken[] = [];
   for (const each of text.split(',')) {
