@@ -69,7 +69,7 @@ async function failure(relay) {
 it('reports unroutable entries, repeats them after a rewind, and keeps its position over a stop', async () => {
   const headers = { 'content-type': 'application/json', 'rlog-seq': 'mine', tenant: 'acme' };
   const { seq } = await log.append('"Київ"\n', { id: 'paid-1', stream: 'order-7', type: 'paid', headers, w: 'all' });
-  const relay = startRelay('order');
+  const relay = startRelay('order', { more: ['--drop-unroutable'] });
   await says(relay, new RegExp(`Entry ${seq} is unroutable.*order.paid`));
   ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf('order'))));
   const queue = await bind('order', { exchange: { durable: true, autoDelete: false } });
@@ -95,6 +95,22 @@ it('reports unroutable entries, repeats them after a rewind, and keeps its posit
   startRelay('order');
   await queue.has([seq, odd.seq]);
   expect(queue.messages).toHaveLength(2);
+});
+
+it.each([1, 50])('a new relay with %i in flight holds its backlog until a queue is bound', async (inFlight) => {
+  const [name, more] = [`new${inFlight}`, ['--in-flight', `${inFlight}`]];
+  const seqs = await fill(name, 100);
+  const held = new RegExp(`entry ${seqs[0]} is unroutable.*never passed an entry.*--drop-unroutable`);
+  const first = startRelay(name, { more });
+  ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf(name))));
+  await says(first, held);
+  expect(await first.end('SIGTERM')).toMatchObject({ code: 0 });
+  expect(await log.consumers()).toContainEqual(expect.objectContaining({ name, position: 0, lag: 100 }));
+  await says(startRelay(name, { more }), held);
+  const queue = await bind(name, { exchange: { durable: true, autoDelete: false } });
+  await queue.listen();
+  await queue.has(seqs);
+  expect(seqsOf(queue.messages)).toEqual(seqs);
 });
 
 it('a standby takes over after kill -9, and from a relay that has lost its broker', async () => {
@@ -178,7 +194,7 @@ it('repeats the published part of a batch after a rewind, while it holds the res
 
 it('names all entries that it has dropped', async () => {
   const seqs = await fill('lost', 20);
-  const relay = startRelay('lost');
+  const relay = startRelay('lost', { more: ['--drop-unroutable'] });
   ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf('lost'))));
   await says(relay, `Entry ${seqs[0]} is unroutable`);
   await relay.end('SIGTERM');

@@ -18,6 +18,7 @@ import {
 import { streamNameFault } from '#protocol/stream';
 import { defineCommand, given, numberField } from '../command-line/command';
 import { FILTER_OPTIONS, filterIn } from '../command-line/entry-options';
+import type { PublisherSettings } from '../consumer/relay/publisher';
 import { RelayReport } from '../consumer/relay/report';
 import { EXIT, WrongUse } from '../io/outcome';
 
@@ -39,7 +40,8 @@ export const RELAY = defineCommand(
         'unconfirmed messages at a time; above 1, a refusal can change the order (1)',
         wholeNumberField({ min: 1, max: IN_FLIGHT_MAX, fallback: 1 }),
       ),
-      '--wait-for-binding': flag('hold an unroutable entry until a queue is bound for it'),
+      '--wait-for-binding': flag('hold every unroutable entry until a queue is bound for it'),
+      '--drop-unroutable': flag('drop unroutable entries even before the first delivery'),
       '--category-separator': option('TEXT', "what ends the category in a stream's name (-)", textField('-')),
       '--amqp': option('URL', 'broker URLs, comma-separated (AMQP_URL)', brokerUrlsField(''), { variable: 'AMQP_URL' }),
       '--amqp-file': option('FILE', 'read them from this file instead (AMQP_URL_FILE)', brokerUrlsFileField(), {
@@ -51,8 +53,11 @@ export const RELAY = defineCommand(
     },
     operands: { min: 1, max: 1, rule: 'the name of the relay is needed; its position is stored under it' },
     notes: `Publishes in order and at least once, with the routing key CATEGORY.TYPE. The category is the stream's
-name up to the separator, and "_" stands for a missing stream or type. By default, a message that no
-queue is bound for is dropped and reported. Further relays with the same NAME are standbys.
+name up to the separator, and "_" stands for a missing stream or type. Further relays with the same
+NAME are standbys.
+
+An entry that no queue is bound for is unroutable. A relay that has never passed an entry holds it until
+a queue is bound. After its first delivery, the relay drops and reports unroutable entries.
 
 It retries through outages of the broker and the log. SIGTERM or Ctrl-C stops it with exit code 0.
 See docs/amqp.md.
@@ -65,8 +70,9 @@ Example:
     const urls = urlsFile?.current() ?? values['--amqp'];
     const start = given({ from: values['--from'], startAt: values['--start-at'] });
     const input = { ...filterIn(values), ...start, allowWiderInput: values['--allow-wider-input'] };
-    const { '--in-flight': inFlight, '--wait-for-binding': waitsForBinding } = values;
-    const publishing = { inFlight, waitsForBinding, categorySeparator: values['--category-separator'] || '-' };
+    const { '--in-flight': inFlight, '--wait-for-binding': holds, '--drop-unroutable': drops } = values;
+    const categorySeparator = values['--category-separator'] || '-';
+    const publishing = { inFlight, unroutable: unroutableRule({ holds, drops }), categorySeparator };
     const fault = streamNameFault(name);
     if (fault !== null) throw new WrongUse(`the name of a relay ${fault}`);
     // A relay stores its position in the stream of its own name.
@@ -89,6 +95,12 @@ Example:
     return EXIT.done;
   },
 );
+
+function unroutableRule({ holds, drops }: Record<'holds' | 'drops', boolean>): PublisherSettings['unroutable'] {
+  if (holds && drops) throw new WrongUse('--wait-for-binding and --drop-unroutable are mutually exclusive');
+  if (holds) return 'hold';
+  return drops ? 'drop' : 'hold-first';
+}
 
 function checkCertificates(file: string): void {
   try {
