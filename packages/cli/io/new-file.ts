@@ -1,7 +1,7 @@
 /**
  * Writes the file of a backup or export atomically. The data goes to a temporary file in the same folder,
- * which is renamed once it is complete and synced. The temporary file is removed if the work fails, or if
- * SIGINT, SIGTERM or SIGHUP ends the process.
+ * which gets the final name once it is complete and synced. The temporary file is removed if the work fails,
+ * or if SIGINT, SIGTERM or SIGHUP ends the process.
  */
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, readlink, realpath, stat } from 'node:fs/promises';
@@ -9,6 +9,7 @@ import { dirname, resolve } from 'node:path';
 import { RlogError } from '#client/errors';
 import { FileError } from '#process/file-error';
 import { errorCode, nodeFileSystem } from '#storage/disk/io/file-system';
+import { moveIfFree } from './move-if-free';
 import { removedAfter } from './temporary';
 
 /** Only the owner may read the file, because it can hold every message of the log. */
@@ -42,10 +43,16 @@ export async function writeNewFile<Result>(
   return removedAfter(temporaryPath, async () => {
     const result = await write({ path: temporaryPath, file });
     await file.sync();
-    if (!wanted.overwrite) await reserveName(path);
-    await nodeFileSystem.rename(temporaryPath, path).catch((error: unknown) => {
+    // Another process may have created the file since the check in `targetOf`.
+    const moving = wanted.overwrite
+      ? nodeFileSystem.rename(temporaryPath, path).then(() => true)
+      : moveIfFree(temporaryPath, path);
+    const isMoved = await moving.catch((error: unknown) => {
       throw new FileError(path, error);
     });
+    if (!isMoved) throw nameTaken(path);
+    // Windows cannot sync a folder. A sync of the file makes its new link durable there.
+    await file.sync();
     await nodeFileSystem.syncDirectory(dirname(path));
     return result;
   }).finally(() => file.close());
@@ -68,19 +75,6 @@ async function targetOf({ path, overwrite }: NewFile): Promise<string> {
   if (!found.isFile()) throw new RlogError(`${path} cannot be used: it is ${kind}`, false);
   if (!overwrite) throw nameTaken(path);
   return realpath(path);
-}
-
-/**
- * Reserves the name by creating an empty file exclusively. `rename` alone would replace a file that another
- * process has created since the check in `targetOf`.
- */
-async function reserveName(path: string): Promise<void> {
-  try {
-    await (await open(path, 'wx', MODE)).close();
-  } catch (error) {
-    if (errorCode(error) === 'EEXIST') throw nameTaken(path);
-    throw error;
-  }
 }
 
 function nameTaken(path: string): RlogError {
