@@ -111,12 +111,27 @@ export function isFailedSync(cause: unknown): boolean {
 
 /**
  * Converts a thrown value to a `StorageError`, unless it is one already. The code is `full` for a lack of
- * disk space or file descriptors, and otherwise `failed`. If `cause` may come from a sync, check
- * `isFailedSync` too.
+ * disk space or file descriptors, and otherwise `failed`. If `cause` may come from a sync of data that the
+ * store keeps, use `changeFault`.
  */
 export function storageFault(what: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;
   return isOutOfResources(cause) ? fullFault(what, cause) : fatalFault(what, cause);
+}
+
+/**
+ * Converts the failure of a change to the store's files, like `storageFault`. But a failed sync is fatal,
+ * whatever its code. A change that a refusal would leave half done must throw a `fatalFault` itself.
+ */
+export function changeFault(what: string, cause: unknown): StorageError {
+  return isFailedSync(cause) ? fatalFault(what, cause) : storageFault(what, cause);
+}
+
+/** Returns a function for `catch`, which throws the `changeFault` of its argument. */
+export function throwChangeFault(what: string): (cause: unknown) => never {
+  return (cause) => {
+    throw changeFault(what, cause);
+  };
 }
 
 function whyFull(code: string): string {

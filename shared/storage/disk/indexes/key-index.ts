@@ -42,6 +42,7 @@ import { type Found, POSTING_BYTES, type Postings, sorted } from './runs/posting
 import { mergedPostings, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
 import { MEMTABLE_POSTINGS, MERGE_RUNS, openRuns } from './runs/runs';
 import { runName, SALT_LENGTH, type SortedRun } from './runs/sorted-run';
+import { StrayRuns } from './runs/strays';
 
 export interface KeyIndexOptions {
   readonly fileSystem: FileSystem;
@@ -133,6 +134,7 @@ export class KeyIndex {
    * found the disk full, which delays the retry.
    */
   private flushAt: number;
+  private readonly strays: StrayRuns;
 
   private constructor(
     private readonly options: KeyIndexOptions,
@@ -141,6 +143,7 @@ export class KeyIndex {
   ) {
     this.memtableSize = options.memtableSize ?? MEMTABLE_POSTINGS;
     this.flushAt = this.memtableSize;
+    this.strays = new StrayRuns(options);
     this.memtable = new Memtable(2 * this.memtableSize);
     for (const run of runs) this.adopt(run);
   }
@@ -302,10 +305,17 @@ export class KeyIndex {
 
   /**
    * Makes `truncateAfter` durable. If no file descriptor is free, it changes nothing and rejects with a
-   * `StorageError` `full`. A failed file operation rejects with the system error.
+   * `StorageError` `full`. A failed file operation rejects with the system error. After a lack of space, the
+   * call can be repeated.
    */
   saveTruncation(): Promise<void> {
-    return this.enqueue(() => this.renameTruncatedRuns());
+    return this.enqueue(async () => {
+      // A shortened run may take the name of a stray, so the strays go first.
+      if (this.strays.mayExist) await this.strays.remove();
+      await this.renameTruncatedRuns();
+      // The disk may have refused to delete a truncated run.
+      if (this.strays.mayExist) await this.strays.remove();
+    });
   }
 
   /**
@@ -542,7 +552,14 @@ export class KeyIndex {
 
   private async write(plan: Omit<RunPlan, 'storeId'>, postings: Postings): Promise<SortedRun> {
     const { fileSystem, directory, storeId } = this.options;
-    return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, postings));
+    if (this.strays.mayExist) await this.strays.remove();
+    try {
+      return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, postings));
+    } catch (error) {
+      // The file may have its name already, if the folder's sync or the open after it has failed.
+      this.strays.add(runName(plan));
+      throw error;
+    }
   }
 
   /**
@@ -601,6 +618,11 @@ export class KeyIndex {
     await Promise.all(this.readings);
     await this.options.blocks?.settled();
     await run.close();
-    await this.options.fileSystem.remove(join(this.options.directory, run.name));
+    try {
+      await this.options.fileSystem.remove(join(this.options.directory, run.name));
+    } catch (error) {
+      if (!isOutOfResources(error)) throw error;
+      this.strays.add(run.name);
+    }
   }
 }

@@ -323,8 +323,8 @@ export async function withFile<F extends Pick<OpenFile, 'close'>, T>(
 }
 
 /**
- * Writes and syncs a file under a temporary name, and renames it durably. A failed write removes the
- * temporary file. A crash may leave that file, but never an incomplete file under `name`.
+ * Writes and syncs a file under a temporary name, and renames it durably. A failed write or rename
+ * removes the temporary file. A crash may leave that file, but never an incomplete file under `name`.
  */
 export async function writeFileAs(
   fileSystem: FileSystem,
@@ -334,11 +334,11 @@ export async function writeFileAs(
   const path = join(directory, temporary);
   try {
     await withFile(fileSystem.open(path, 'create'), (file) => write(file).then(() => file.sync()));
+    await fileSystem.rename(path, join(directory, name));
   } catch (error) {
     await fileSystem.remove(path).catch(nullIfMissing);
     throw error;
   }
-  await fileSystem.rename(path, join(directory, name));
   await fileSystem.syncDirectory(directory);
 }
 

@@ -38,7 +38,7 @@ export async function replaceSmallFile(
   const folder = await openDirectory(fileSystem, directory, `${name} was not written`);
   try {
     await writeWhole(fileSystem, temporary, bytes);
-    await fileSystem.rename(temporary, join(directory, name));
+    await fileSystem.rename(temporary, join(directory, name)).catch(throwRefusal);
     await folder.sync();
   } catch (cause) {
     if (!(cause instanceof OutOfResources)) throw fatalFault(`${name} could not be made durable`, cause);
@@ -94,8 +94,12 @@ export async function readSmallFile(
   );
 }
 
-/** Signals that no space or descriptor was free for the temporary file. The old file is unchanged. */
+/** Signals that no space or descriptor was free for the temporary file or its rename. The old file is unchanged. */
 class OutOfResources extends Error {}
+
+function throwRefusal(cause: unknown): never {
+  throw isOutOfResources(cause) ? new OutOfResources('no room', { cause }) : cause;
+}
 
 async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): Promise<void> {
   let file: OpenFile | null = null;
@@ -104,8 +108,7 @@ async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): 
     await file.write(bytes, 0);
   } catch (cause) {
     await file?.close();
-    if (isOutOfResources(cause)) throw new OutOfResources('no room', { cause });
-    throw cause;
+    throwRefusal(cause);
   }
   // A failed sync is fatal even if its code is ENOSPC, so it must not become an `OutOfResources`.
   try {

@@ -4,7 +4,14 @@
  * There are two queues. Changes of small files, such as the hard state, go through `changeSmallFiles`.
  * Changes of segments go through the writer, between two groups (`runBetweenGroups`).
  */
-import { closedFault, fatalFault, isDamage, isOutOfSpace, isTransient, storageFault } from '#storage/storage-fault';
+import {
+  changeFault,
+  closedFault,
+  isDamage,
+  isOutOfSpace,
+  storageFault,
+  throwChangeFault,
+} from '#storage/storage-fault';
 import type { StoreFiles } from '../format/files';
 import type { DiskSpace } from '../io/disk-space';
 import type { StoreLock } from '../io/lock/lock';
@@ -57,7 +64,7 @@ export class StoreChanges {
 
   /**
    * Runs a change of small files after the earlier changes. Any failure stops the store, except a transient
-   * `StorageError` such as `full`.
+   * one, such as a lack of space (see `changeFault`).
    *
    * The option `check` runs just before the change, and may throw to refuse it without stopping the store. If
    * `isEssential` returns true, the change may spend the ballast (io/ballast.ts) on a full disk.
@@ -74,11 +81,13 @@ export class StoreChanges {
     const changed = this.smallFileChanges.then(async () => {
       if (this.parts.writer.failure !== null) throw this.parts.writer.failure;
       check();
+      // `spend` recognises a full disk only by a `StorageError`.
+      const attempt = (): Promise<void> => change(files).catch(throwChangeFault(what));
       try {
-        await (isEssential() ? space.spend(() => change(files)) : change(files));
+        await (isEssential() ? space.spend(attempt) : attempt());
       } catch (cause) {
-        space.recordFault(cause);
-        const fault = isTransient(cause) ? cause : fatalFault(what, cause);
+        const fault = changeFault(what, cause);
+        space.recordFault(fault);
         if (fault.fatal) this.parts.writer.fail(fault);
         throw fault;
       }
@@ -100,10 +109,14 @@ export class StoreChanges {
     return this.parts.writer.runBetweenGroups(() => aroundUnreadable(this.parts, work));
   };
 
-  /** Stops the store after a failure of background work, and calls `onDamage` if the cause is damage. */
+  /**
+   * Stops the store after a failure of background work, and calls `onDamage` if the cause is damage. Work that
+   * has only lacked space or descriptors is left to its next run.
+   */
   failInBackground(what: string, cause: unknown): void {
     if (isDamage(cause)) this.parts.onDamage(cause);
-    this.parts.writer.fail(storageFault(what, cause));
+    const fault = changeFault(what, cause);
+    if (fault.code !== 'full') this.parts.writer.fail(fault);
   }
 
   /** Returns `work`, and calls `onDamage` if it rejects with `damaged`. */

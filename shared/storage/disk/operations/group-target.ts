@@ -3,6 +3,7 @@
  * the indexes, the checkpoint and the free space in step with those files.
  */
 
+import { throwChangeFault } from '#storage/storage-fault';
 import type { Segment } from '../format/segment';
 import { onUnreadable } from '../io/bad-sectors';
 import type { DiskSpace } from '../io/disk-space';
@@ -70,10 +71,11 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       // longer log, which the next open indexes again.
       await checkpoints.dropAbove(index);
       // The indexes were truncated in memory when the truncation was requested. This call makes that durable.
-      await indexes.saveTruncation();
+      // It may spend the ballast, because a trim that would free space has to wait behind this truncation.
+      await space.spend(() => indexes.saveTruncation().catch(throwChangeFault('the indexes were not truncated')));
       // If the truncation finds damage, `watch` removes the checkpoint, so that the next open reads the whole
       // log.
-      await checkpoints.watch(() => log.truncateAfter(index));
+      await space.spend(() => checkpoints.watch(() => log.truncateAfter(index)));
     },
   };
 }

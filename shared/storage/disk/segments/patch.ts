@@ -12,7 +12,14 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { fatalFault, repairingFault, storageFault, unlessDamaged } from '#storage/storage-fault';
+import {
+  fatalFault,
+  fullFault,
+  isOutOfResources,
+  repairingFault,
+  storageFault,
+  unlessDamaged,
+} from '#storage/storage-fault';
 import { MARKER, type StoreLocation } from '../format/files';
 import { readSynced } from '../format/sync-marker';
 import { errorCode, type OpenFile, readRange, SECTOR_BYTES, withFile } from '../io/file-system';
@@ -71,17 +78,25 @@ export async function patchSegment(location: StoreLocation, patch: Patch): Promi
     const first = changed[0];
     const last = changed.at(-1);
     if (first === undefined || last === undefined) return true;
-    const write = async (from: number, to: number): Promise<void> => {
-      await file.write(sectors.subarray(from, to), start + from).catch(fail);
+    // The write needs space if the file has lost its end, or on a copy-on-write file system.
+    const write = async (from: number, to: number): Promise<Error | null> => {
+      const refusal = await file.write(sectors.subarray(from, to), start + from).then(
+        () => null,
+        (cause: unknown) => (isOutOfResources(cause) ? fullFault(what, cause) : fail(cause)),
+      );
+      // A refused write may have written a part. That part is synced too, before its journal is removed.
       await file.sync().catch(fail);
+      return refusal;
     };
-    if (last > first + SECTOR_BYTES) await write(first + SECTOR_BYTES, last);
+    const middleRefusal = last > first + SECTOR_BYTES ? await write(first + SECTOR_BYTES, last) : null;
+    if (middleRefusal !== null) throw middleRefusal;
     for (const at of new Set([first, last])) {
       const edge = sectors.toString('base64', at, at + SECTOR_BYTES);
       const journal: Journal = { name, offset: start + at, size: await file.size(), lastIndex, sectors: edge };
       await replaceSmallFile(fileSystem, { directory, name: JOURNAL }, journal);
-      await write(at, at + SECTOR_BYTES);
+      const refusal = await write(at, at + SECTOR_BYTES);
       await removeSmallFile(fileSystem, { directory, name: JOURNAL }).catch(fail);
+      if (refusal !== null) throw refusal;
     }
     return (await compare()).length === 0;
   });

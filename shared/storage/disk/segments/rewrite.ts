@@ -16,7 +16,7 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { fatalFault, isFailedSync, storageFault } from '#storage/storage-fault';
+import { changeFault, fatalFault } from '#storage/storage-fault';
 import type { StoreLocation } from '../format/files';
 import { type OpenFile, readRange, withFile } from '../io/file-system';
 import { setAsideAmong } from '../set-aside/folder';
@@ -67,8 +67,9 @@ export async function rewriteFile(location: StoreLocation, source: OpenFile, rew
     folder = await keepIn?.();
   } catch (cause) {
     await fileSystem.remove(copyPath).catch(nullIfMissing);
-    throw (isFailedSync(cause) ? fatalFault : storageFault)(what, cause);
+    throw changeFault(what, cause);
   }
+  let hasRenamed = false;
   try {
     // A resumed repair may have kept the original already.
     if (folder !== undefined && !(await fileSystem.list(folder.directory)).includes(name)) {
@@ -76,12 +77,17 @@ export async function rewriteFile(location: StoreLocation, source: OpenFile, rew
       // file.
       await fileSystem.syncDirectory(directory);
       await fileSystem.rename(path, join(folder.directory, name)).catch(nullIfMissing);
+      hasRenamed = true;
       await fileSystem.syncDirectory(folder.directory);
     }
     await fileSystem.rename(copyPath, path);
+    hasRenamed = true;
     await fileSystem.syncDirectory(directory);
   } catch (cause) {
-    throw fatalFault(what, cause);
+    // After the first rename, only the next open can complete the rewrite, and it needs the copy.
+    const fault = (hasRenamed ? fatalFault : changeFault)(what, cause);
+    if (!fault.fatal) await fileSystem.remove(copyPath);
+    throw fault;
   }
 }
 

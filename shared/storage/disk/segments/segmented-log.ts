@@ -26,7 +26,14 @@ import { slicesOf } from '#protocol/log/slices';
 import { partitionPoint } from '#protocol/partition-point';
 import type { LogRecord } from '#protocol/record';
 import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
-import { fatalFault, fullFault, isOutOfResources, storageFault, unlessDamaged } from '#storage/storage-fault';
+import {
+  changeFault,
+  fatalFault,
+  fullFault,
+  isOutOfResources,
+  storageFault,
+  unlessDamaged,
+} from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
 import type { EncodedGroup } from '../format/frame';
 import type { ScanPosition } from '../format/frame-scan';
@@ -156,8 +163,8 @@ export class SegmentedLog {
 
   /**
    * Removes every record after `index` durably. Rejects with a `TrimmedError` if `index` is before the base,
-   * and otherwise with a `StorageError`. That error is fatal, except for `full`: no descriptor was free, and
-   * the log is unchanged.
+   * and otherwise with a `StorageError`. That error is fatal, except for `full`: no space or descriptor was
+   * free, and the log is unchanged.
    */
   async truncateAfter(index: number): Promise<void> {
     if (index >= this.lastIndex) return;
@@ -172,7 +179,7 @@ export class SegmentedLog {
     // truncation halfway.
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
-      this.changing = this.fatalIfFails(what, () => this.truncateTo(index, { kept, position, file, folder }));
+      this.changing = this.truncateTo(index, { what, kept, position, file, folder });
       await this.changing;
     });
   }
@@ -180,22 +187,28 @@ export class SegmentedLog {
   private async truncateTo(
     index: number,
     to: {
+      readonly what: string;
       readonly kept: Segment;
       readonly position: ScanPosition;
       readonly file: OpenFile;
       readonly folder: OpenDirectory;
     },
   ): Promise<void> {
-    const { kept, position, file, folder } = to;
-    await this.options.marker.lower({
-      index,
-      segment: kept.firstIndex,
-      offset: position.offset,
-      running: position.running,
+    const { what, kept, position, file, folder } = to;
+    const { offset, running } = position;
+    try {
+      await this.options.marker.lower({ index, segment: kept.firstIndex, offset, running });
+    } catch (cause) {
+      // A copy-on-write file system needs space to overwrite the marker. The marker may lag, so a refused
+      // write leaves nothing to undo.
+      await file.close();
+      throw changeFault(what, cause);
+    }
+    await this.fatalIfFails(what, async () => {
+      await this.closeActive();
+      await this.removeAfter(kept, folder).finally(() => (this.active = file));
+      await this.truncateSegment(kept, position);
     });
-    await this.closeActive();
-    await this.removeAfter(kept, folder).finally(() => (this.active = file));
-    await this.truncateSegment(kept, position);
   }
 
   /**

@@ -16,7 +16,7 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { changeFault, fatalFault, isOutOfResources, unlessDamaged } from '#storage/storage-fault';
 import type { StoreLocation } from '../format/files';
 import { DamagedFrame, type ScanPosition, scanBuffer } from '../format/frame-scan';
 import { SEGMENT_HEADER_BYTES, Segment } from '../format/segment';
@@ -68,18 +68,24 @@ export async function splitSegment(
   const next = new Segment({ firstIndex: at.index + 1, running: at.running });
   const folder = await openDirectory(fileSystem, directory, what);
   let file: OpenFile | null = null;
+  let isInDoubt = false;
   try {
     try {
       file = await fileSystem.open(join(directory, segment.name), 'write');
       const split: Split = { name: segment.name, size: at.offset, next: next.name };
       await replaceSmallFile(fileSystem, { directory, name: NOTE }, split);
       await writeCopy(location, await readPiece(location, file, piece, next));
+      await fileSystem.rename(join(directory, TEMPORARY_SEGMENT), join(directory, next.name)).catch((cause) => {
+        // After any other failure the new segment may exist, and the next open then needs split.json.
+        isInDoubt = !isOutOfResources(cause);
+        throw cause;
+      });
     } catch (cause) {
+      if (isInDoubt) throw fatalFault(what, cause);
       await removeLeftovers(location, () => folder.sync()).catch((error) => Promise.reject(fatalFault(what, error)));
-      throw storageFault(what, cause);
+      throw changeFault(what, cause);
     }
     try {
-      await fileSystem.rename(join(directory, TEMPORARY_SEGMENT), join(directory, next.name));
       await folder.sync();
       await adopt(next);
       await file.truncate(at.offset);

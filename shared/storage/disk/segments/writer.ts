@@ -13,7 +13,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LogRecord } from '#protocol/record';
 import type { StorageError } from '#storage/log-store';
-import { fatalFault, isTransient } from '#storage/storage-fault';
+import { changeFault, fatalFault, isTransient } from '#storage/storage-fault';
 import { type EncodedGroup, encodeGroup, FrameKind, type KindedRecords } from '../format/frame';
 
 /**
@@ -113,7 +113,7 @@ export class GroupWriter {
   }
 
   /**
-   * Runs `work` between two groups. If it rejects with anything but a transient `StorageError`, the writer
+   * Runs `work` between two groups. If its failure is not transient (see `changeFault`), the writer
    * stops.
    */
   runBetweenGroups(work: () => Promise<void>): Promise<void> {
@@ -196,8 +196,9 @@ export class GroupWriter {
     try {
       await this.target.truncateAfter(task.after);
     } catch (cause) {
-      if (isTransient(cause)) return pause(TRUNCATE_RETRY_MS);
-      this.fail(fatalFault(`the log could not be truncated after record ${task.after}`, cause));
+      const fault = changeFault(`the log could not be truncated after record ${task.after}`, cause);
+      if (!fault.fatal) return pause(TRUNCATE_RETRY_MS);
+      this.fail(fault);
       return;
     }
     this.queue.shift();
@@ -211,7 +212,7 @@ export class GroupWriter {
       await work();
       resolve();
     } catch (cause) {
-      const fault = isTransient(cause) ? cause : fatalFault('the log could not be rearranged', cause);
+      const fault = changeFault('the log could not be rearranged', cause);
       if (fault.fatal) this.fail(fault);
       reject(fault);
     }

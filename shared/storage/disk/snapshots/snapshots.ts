@@ -7,7 +7,9 @@ import { crc32 } from 'node:zlib';
 import { nullIfMissing } from '#process/system-error';
 import type { LogOutline } from '#protocol/log/outline';
 import type { SnapshotPiece, SnapshotProgress } from '#storage/log-store';
+import { fatalFault } from '#storage/storage-fault';
 import { baseAt, type LogBase } from '../format/base';
+import { withFile } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
 import type { StoreParts } from '../store-parts';
 import { OutgoingSnapshot } from './outgoing';
@@ -80,12 +82,15 @@ export class Snapshots {
     return (await withSnapshot(this.parts.location, SNAPSHOT_IN, openSnapshot)).base;
   }
 
-  /** Renames the received snapshot durably. */
+  /** Renames the received snapshot durably. If the rename is refused, the call can be repeated. */
   async keepAs(name: string): Promise<void> {
     const { fileSystem, directory } = this.parts.location;
-    this.file = null;
-    await fileSystem.rename(join(directory, SNAPSHOT_IN), join(directory, name));
-    await fileSystem.syncDirectory(directory);
+    // The folder is opened first, so that a lack of descriptors cannot prevent its sync after the rename.
+    await withFile(fileSystem.openDirectory(directory), async (folder) => {
+      await fileSystem.rename(join(directory, SNAPSHOT_IN), join(directory, name));
+      this.file = null;
+      await folder.sync().catch((cause) => Promise.reject(fatalFault(`${name} could not be made durable`, cause)));
+    });
   }
 
   /**
