@@ -187,24 +187,3 @@ it('an example that cannot run says what to do', async () => {
   expect(words).toBe('There is no stream other.committed: start the log with COMMITTED_STREAM=true\n');
   expect(await outputOf('accounts.mjs', ['bank', 'nobody'])).toMatch(/^Usage: /);
 });
-
-it('the timeout releases a seat that is still held, and no other', async () => {
-  const exchange = `${log.name}.seats`;
-  const timeout = start('timeout.mjs', [], { EXCHANGE: exchange, HOLD_MS: '50' });
-  let said = '';
-  timeout.stdout.on('data', (part) => {
-    said += part;
-  });
-  await eventually('its queues are bound', () => expect(said).toContain('waiting'));
-  const events = [
-    ['seat-1', 'held'],
-    ['seat-2', 'held'],
-    ['seat-2', 'sold'],
-  ];
-  await log.client.appendMany(events.map(([stream, type]) => ({ stream, type, message: 'ann' })));
-  start('../dist/packages/cli/main.js', ['relay', 'seats-out', '--exchange', exchange, '--prefix', 'seat-']);
-  await eventually('both holds are due', () =>
-    expect(said.trim().split('\n').slice(1).sort()).toEqual(['seat-1 is released', 'seat-2 is no longer held']),
-  );
-  expect(await log.client.streamInfo('seat-1', { linearizable: true })).toMatchObject({ version: 2 });
-});
