@@ -1,5 +1,6 @@
 /** Declares and validates the options that consumers and subscriptions share. */
 import { subjectOf } from '../errors';
+import { showInvisible } from '../names';
 import { checkCounts, checkFunctions, type Names } from '../options';
 import { isValidDate, shown } from '../read/start';
 import { TIMER_MS_MAX } from '../transport/retries';
@@ -72,7 +73,7 @@ export function checkRunOptions(options: RunOptions): void {
 
 /** Emits a warning. `name` is the consumer's name, or '' for a subscription. */
 export function warn(name: string, { onWarning = console.warn }: RunOptions, text: string): void {
-  onWarning(`${subjectOf(name)} ${text}`);
+  onWarning(showInvisible(`${subjectOf(name)} ${text}`));
 }
 
 /**
