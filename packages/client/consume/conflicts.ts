@@ -64,6 +64,14 @@ export function isFinal({ conflict, isPermanent }: Refusal, earlier: readonly Re
 }
 
 /**
+ * Returns whether the permanent refusals concern several streams. A handler is told of only one conflict, so
+ * a rerun of the whole batch would resolve that one and bring back the other.
+ */
+export function areSeveral(refusals: readonly Refusal[]): boolean {
+  return new Set(refusals.filter(({ isPermanent }) => isPermanent).map(({ conflict }) => conflict.stream)).size > 1;
+}
+
+/**
  * Passes the refusal of a whole batch on to the steps that may have caused it, while the steps are handled
  * again one by one.
  *

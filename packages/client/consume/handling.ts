@@ -9,9 +9,10 @@
  * found. With `retry.park`, a batch is also halved if the handler throws. The input at fault is then
  * *parked*: what `park` returns is committed in place of its output, and the consumer continues.
  *
- * After a version conflict the handler runs again (conflicts.ts). With `park`, it then gets each step of the
- * batch separately. Halving would need fewer commits, but would repeat the handler's outside effects at every
- * level. Under `concurrency` the outputs are cached, so the batch is halved without repeating a call.
+ * After a version conflict the handler runs again (conflicts.ts). With `park`, or if a batch has several
+ * permanent conflicts, it then gets each step of the batch separately. Halving would need fewer commits, but
+ * would repeat the handler's outside effects at every level. Under `concurrency` the outputs are cached, so
+ * the batch is halved without repeating a call.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -26,7 +27,7 @@ import { withWriter } from '../writer-header';
 import { attempted, IS_ENDING } from './attempts';
 import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
-import { BatchRefusal, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
+import { areSeveral, BatchRefusal, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
 import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { digestOf, isWholeLog } from './input';
@@ -222,7 +223,8 @@ export class Handling {
     } catch (error) {
       if (!(error instanceof Unfit)) throw error;
       failure = error.cause;
-      if (!canPark && !dividesAtConflict && failure instanceof ConflictError) throw failure;
+      const divides = dividesAtConflict || (isDivisible && areSeveral(refusals));
+      if (!canPark && !divides && failure instanceof ConflictError) throw failure;
       const refusal = refusals.find(({ conflict }) => conflict === failure);
       if (isDivisible && refusal !== undefined && this.calls === null) {
         this.batchRefusal = new BatchRefusal(refusal, steps);
@@ -265,7 +267,7 @@ export class Handling {
       if (refusal === null) return 'saved';
       const isLast = attempt >= attempts || isFinal(refusal, refusals);
       refusals.push(refusal);
-      if (isLast) throw new Unfit(refusal.conflict);
+      if (isLast || (batch.isDivisible && areSeveral(refusals))) throw new Unfit(refusal.conflict);
       this.warnings.report({ entries: batch.entries, error: refusal.conflict, sequel });
       await backOff(attempt, failed);
     }

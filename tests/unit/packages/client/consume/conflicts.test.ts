@@ -161,6 +161,16 @@ describe('in a batch', () => {
     expect(calls).toEqual(['ab', 'ab!']);
   });
 
+  it('without park, a handler that answers each conflict gets past two of them', async () => {
+    await fill('s:a p:b t:c');
+    await Promise.all([moveOn('s'), moveOn('t')]);
+    const { finished } = consuming({}, (entry, conflict) =>
+      conflict?.stream === entry.stream ? [{ stream: entry.stream, message: 'refund' }] : atOwnVersion(entry),
+    );
+    expect(await finished()).toBe('abc abc! a a! b c!');
+    expect(await Promise.all(['s', 'p', 't'].map(stored))).toEqual(['a moved refund', 'b paid', 'c moved refund']);
+  });
+
   it('a conflict outside the input streams is told until its entry is found', async () => {
     await fill('p:a q:b r:c');
     await moveOn('name-b');
