@@ -79,7 +79,7 @@ export const GET = defineCommand(
     }
     if (isErased(entry) && !output.isJson) host.printToStderr(`rlog: entry ${seq} was erased`);
     const text = host.isTerminal ? inOneLine(withBackslashesEscaped(entry.message)) : entry.message;
-    await host.write(`${output.isJson ? JSON.stringify(entry) : text}\n`);
+    await host.write(output.isJson ? output.rowText(entry, []) : `${text}\n`);
     return EXIT.done;
   },
 );

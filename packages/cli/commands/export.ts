@@ -15,7 +15,7 @@ import { startIn } from '../command-line/selection';
 import { explained } from '../io/explained';
 import { writeNewFile } from '../io/new-file';
 import { EXIT } from '../io/outcome';
-import { entryCount } from '../io/output';
+import { entryCount, jsonLines } from '../io/output';
 import { isSink, writeThrough } from '../io/sink';
 
 /** Output is buffered until it has at least this many characters. */
@@ -46,7 +46,7 @@ Example:
     const selection = { ...startIn(values), ...given({ stream }) };
     const copy = async (write: (text: string) => Promise<void>): Promise<void> => {
       const entries = await entriesFrom(selection, allowStale, context);
-      for await (const text of linesOf(entries, from === null && stream === null, context)) await write(text);
+      for await (const text of linesOf(entries, from === null && stream === null, context)) await write(jsonLines(text));
     };
     // A *sink* is standard output, a path such as `/dev/fd/3`, a pipe or a device. It is written directly.
     const written = (await isSink(path))

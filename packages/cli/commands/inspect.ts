@@ -10,6 +10,7 @@ import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import { defineLocal } from '../command-line/command';
 import { EXIT } from '../io/outcome';
+import { jsonLines } from '../io/output';
 import { summaryOf } from './inspect-summary';
 
 export const INSPECT = defineLocal(
@@ -27,13 +28,13 @@ Examples:
   }),
   async ({ values: { '--entries': withEntries }, operands: [directory = ''] }, { host, output }) => {
     const print = async (lines: readonly Buffer[]): Promise<void> => {
-      await host.write(lines.map((line) => `${line.toString()}\n`).join(''));
+      await host.write(jsonLines(lines.map((line) => `${line.toString()}\n`).join('')));
       host.signal.throwIfAborted();
     };
     try {
       const found = await inspectStore(nodeFileSystem, directory, withEntries ? print : null);
       if (found === null) throw new RlogError(await nothingIn(directory), false);
-      const summary = output.isJson ? JSON.stringify(found, null, 2) : summaryOf(found);
+      const summary = output.isJson ? jsonLines(JSON.stringify(found, null, 2)) : summaryOf(found);
       if (withEntries) host.printToStderr(summary);
       else await host.write(`${summary}\n`);
     } catch (cause) {

@@ -2,6 +2,7 @@
  * Formats the results of a command: as JSON lines with `--json`, as aligned columns at a terminal, and
  * otherwise as tab-separated columns for other programs.
  */
+import { escapeLineBreaks } from '#http/line-breaks';
 import type { Host } from './host';
 
 /** The width of the first column of rows that are written one by one. That column usually holds a seq. */
@@ -35,7 +36,7 @@ export class Output {
 
   /** Returns the text that `row` would write, for a caller that writes many rows at once. */
   rowText(value: unknown, cells: readonly (string | number)[], sentence?: string): string {
-    if (this.isJson) return `${JSON.stringify(value)}\n`;
+    if (this.isJson) return jsonLines(`${JSON.stringify(value)}\n`);
     const texts = cells.map((cell) => inOneLine(String(cell)));
     if (!this.host.isTerminal) return `${texts.join('\t')}\n`;
     if (sentence !== undefined) return `${inOneLine(sentence)}\n`;
@@ -48,7 +49,7 @@ export class Output {
    * title is not empty.
    */
   table(value: unknown, titles: readonly string[], rows: readonly (readonly (string | number)[])[]): Promise<void> {
-    if (this.isJson) return this.host.write(`${JSON.stringify(value)}\n`);
+    if (this.isJson) return this.host.write(this.rowText(value, []));
     const texts = rows.map((row) => row.map((cell) => inOneLine(String(cell))));
     if (!this.host.isTerminal) return this.host.write(texts.map((row) => `${row.join('\t')}\n`).join(''));
     const hasTitles = titles.some((title) => title !== '');
@@ -83,15 +84,23 @@ export function notifyOfWait(
   host.printToStderr(output.isJson ? JSON.stringify({ waiting }) : `rlog: still waiting: ${waiting}`);
 }
 
-/** Escapes control characters, so that a message cannot break the line or send commands to the terminal. */
+/** Returns lines of JSON without the further characters at which some programs end a line. */
+export function jsonLines(text: string): string {
+  return escapeLineBreaks(Buffer.from(text)).toString();
+}
+
+/**
+ * Escapes control characters and Unicode's line and paragraph separators, so that a message cannot break the
+ * line or send commands to the terminal.
+ */
 export function inOneLine(text: string): string {
-  return text.replace(/\p{Cc}/gu, escapeControl);
+  return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]/gu, escapeControl);
 }
 
 function escapeControl(character: string): string {
   const jsonEscape = JSON.stringify(character).slice(1, -1);
   if (jsonEscape !== character) return jsonEscape;
-  // `JSON.stringify` does not escape the control characters from U+007F on.
+  // `JSON.stringify` does not escape these characters from U+007F on.
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
