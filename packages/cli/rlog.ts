@@ -35,6 +35,7 @@ import { STREAM, STREAMS } from './commands/stream';
 import { TRIM } from './commands/trim';
 import { VERIFY } from './commands/verify';
 import type { Host } from './io/host';
+import { legible } from './io/legible-host';
 import { EXIT, exitCodeOf, lineOf } from './io/outcome';
 import { PROGRAMS } from './programs';
 
@@ -95,7 +96,8 @@ Exit codes: 0 success; 1 refused or not found; 2 usage error; 3 outcome unknown,
 const WITH_VALUE = ['--url', '--token', '--token-file', '--context', '--retry', '--data'];
 
 /** Runs the command line, and resolves with the exit code. */
-export async function rlog(args: readonly string[], host: Host): Promise<number> {
+export async function rlog(args: readonly string[], plainHost: Host): Promise<number> {
+  const host = legible(plainHost);
   try {
     return await dispatch(args, host);
   } catch (error) {

@@ -4,6 +4,7 @@
  */
 import { RefusedError, type RlogError, TimeoutError, UnreachableError } from '#client/errors';
 import { withoutAdvice } from '#client/read/consistency';
+import { showInvisible } from '#protocol/names';
 import { inOneLine } from './output';
 
 export const EXIT = {
@@ -69,6 +70,7 @@ export function messageOf(error: RlogError): string {
  */
 export function lineOf(error: RlogError, isJson: boolean, more: Readonly<Record<string, unknown>> = {}): string {
   const problem = error instanceof RefusedError || error instanceof TimeoutError ? error.problem : null;
-  if (isJson) return JSON.stringify({ ...problem, ...more, error: messageOf(error), stored: error.stored });
-  return `rlog: ${inOneLine(messageOf(error).replace(/\s*\n\s*/g, ' '))}`;
+  const message = messageOf(error);
+  if (isJson) return JSON.stringify({ ...problem, ...more, error: showInvisible(message), stored: error.stored });
+  return `rlog: ${inOneLine(message.replace(/\s*\n\s*/g, ' '))}`;
 }

@@ -3,6 +3,7 @@
  * otherwise as tab-separated columns for other programs.
  */
 import { escapeLineBreaks } from '#http/line-breaks';
+import { showInvisible } from '#protocol/names';
 import type { Host } from './host';
 
 /** The width of the first column of rows that are written one by one. That column usually holds a seq. */
@@ -39,7 +40,7 @@ export class Output {
     if (this.isJson) return jsonLines(`${JSON.stringify(value)}\n`);
     const texts = cells.map((cell) => inOneLine(String(cell)));
     if (!this.host.isTerminal) return `${texts.join('\t')}\n`;
-    if (sentence !== undefined) return `${inOneLine(sentence)}\n`;
+    if (sentence !== undefined) return `${showInvisible(inOneLine(sentence))}\n`;
     const [first = '', ...others] = texts;
     return `${[first.padStart(SEQ_WIDTH), ...others].join('  ')}\n`;
   }
@@ -61,7 +62,7 @@ export class Output {
 
   /** Writes a sentence for a human reader. With `--json` it writes nothing. */
   async say(text: string): Promise<void> {
-    if (!this.isJson) await this.host.write(`${text}\n`);
+    if (!this.isJson) await this.host.write(`${showInvisible(text)}\n`);
   }
 
   private tinted(cell: string, padded: string): string {
@@ -73,7 +74,7 @@ export class Output {
 
 /** Writes a notice to standard error that explains a result, such as why the result is empty. */
 export function notify({ host, output }: { readonly host: Host; readonly output: Output }, notice: string): void {
-  host.printToStderr(output.isJson ? JSON.stringify({ notice }) : `rlog: ${notice}`);
+  host.printToStderr(output.isJson ? JSON.stringify({ notice: showInvisible(notice) }) : `rlog: ${notice}`);
 }
 
 /** Writes to standard error what the command is waiting for. */
@@ -81,7 +82,7 @@ export function notifyOfWait(
   { host, output }: { readonly host: Host; readonly output: Output },
   waiting: string,
 ): void {
-  host.printToStderr(output.isJson ? JSON.stringify({ waiting }) : `rlog: still waiting: ${waiting}`);
+  host.printToStderr(output.isJson ? JSON.stringify({ waiting: showInvisible(waiting) }) : `rlog: still waiting: ${waiting}`);
 }
 
 /** Returns lines of JSON without the further characters at which some programs end a line. */
