@@ -14,10 +14,7 @@ function main(): void {
   const program = PROGRAMS.get(name === 'help' ? (others[0] ?? '') : name);
   if (program !== undefined) return become(program, name === 'help' ? ['--help'] : others);
   const host = new ProcessHost(process.argv.includes('--json'));
-  void rlog(process.argv.slice(2), host).then((code) => {
-    host.close();
-    process.exitCode = code;
-  });
+  void rlog(process.argv.slice(2), host).then((code) => host.close(code));
 }
 
 refuseOldNode(1);

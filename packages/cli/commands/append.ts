@@ -2,9 +2,9 @@
  * Defines `rlog append`, which appends one message, or each line of standard input. The lines are separate
  * appends (see ../input/produce.ts), unless `--bulk` makes them one atomic append.
  */
-import type { Receipt } from '#client/answers';
-import type { AppendOptions } from '#client/append/pending-append';
-import { copyOf, isRefusal, RlogError } from '#client/errors';
+import type { BulkReceipt, Receipt } from '#client/answers';
+import type { AppendOptions, NewEntry } from '#client/append/pending-append';
+import { AbortedError, copyOf, isRefusal, RlogError } from '#client/errors';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { decoderFor } from '#process/text-decoder';
@@ -19,6 +19,7 @@ import { InputError } from '../input/input-error';
 import { type Line, linesIn } from '../input/lines';
 import { PendingUnit } from '../input/pending-unit';
 import { type InputEntry, type InputUnit, produce, withoutLine } from '../input/produce';
+import { interrupted, untilInterrupt } from '../io/interrupt';
 import { EXIT, exitCodeOf, lineOf, WrongUse } from '../io/outcome';
 import { bytesFrom } from '../io/source';
 
@@ -135,20 +136,18 @@ function asStored(ids: readonly string[]): (error: unknown) => never {
 /** Appends all lines of standard input as one unit (`--bulk`). */
 async function appendAtomically(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
   const { host, log, output } = context;
-  const unit = new PendingUnit();
-  for await (const lines of linesIn(bytesFrom('-', host))) for (const line of lines) unit.add(entryOf(line, fields));
-  const messages = unit.take().flat().map(withoutLine);
-  if (messages.length === 0) throw new WrongUse('standard input is empty');
-  const receipt = await new Waits(context).explained(log.appendMany(messages, options)).catch((error: unknown) => {
-    // With `--expect` or `--expect-version`, the command is safe to repeat: if the lines are already stored,
-    // the repetition fails.
-    const isConditional = (options.expectedSeq ?? fields.expectedVersion) !== undefined;
-    if (!(error instanceof RlogError) || error.stored === false || isConditional) throw error;
-    // The master advises a retry with the same ids, but every run of this command generates new ones.
-    const lead = `This command would append the lines again. Before you repeat it, ${WAIT_AND_CHECK}`;
-    const advice = checkAdvice(lead, fields, context.args);
-    throw copyOf(error, `${error.message.replace(/\.$/, '')}. ${advice}`);
-  });
+  const append = async (signal: AbortSignal): Promise<BulkReceipt> => {
+    const messages = await untilInterrupt(signal, interrupted(false), () => messagesIn(bytesFrom('-', host), fields));
+    return new Waits(context).explained(log.appendMany(messages, { ...options, signal })).catch((error: unknown) => {
+      if (!(error instanceof RlogError)) throw error;
+      const lines = messages.length === 1 ? 'the line' : `all ${messages.length} lines`;
+      const state = error.stored === false ? undefined : `${lines} may be in the log`;
+      const failure = error instanceof AbortedError ? copyOf(error, interrupted(error.stored, state).message) : error;
+      if (error.stored === false) throw failure;
+      throw copyOf(failure, `${failure.message.replace(/\.$/, '')}. ${bulkAdvice(fields, options, context.args)}`);
+    });
+  };
+  const receipt = await host.interruptible(append);
   const { first, last, acks } = receipt;
   await output
     .row(
@@ -158,6 +157,23 @@ async function appendAtomically(fields: EntryFields, options: AppendOptions, con
     )
     .catch(asStored([]));
   return EXIT.done;
+}
+
+async function messagesIn(input: Bytes, fields: EntryFields): Promise<NewEntry[]> {
+  const unit = new PendingUnit();
+  for await (const lines of linesIn(input)) for (const line of lines) unit.add(entryOf(line, fields));
+  const messages = unit.take().flat().map(withoutLine);
+  if (messages.length === 0) throw new WrongUse('standard input is empty');
+  return messages;
+}
+
+/** Returns advice on how to continue after a bulk append that may be stored. */
+function bulkAdvice(fields: EntryFields, options: AppendOptions, args: readonly string[]): string {
+  if ((options.expectedSeq ?? fields.expectedVersion) !== undefined)
+    return 'Repeating this command is safe: its condition fails if the lines are stored.';
+  // The master advises a retry with the same ids, but every run of this command generates new ones.
+  const lead = `This command would append the lines again. Before you repeat it, ${WAIT_AND_CHECK}`;
+  return checkAdvice(lead, fields, args);
 }
 
 /** Appends each line of standard input as an entry of its own, in order, and stops at the first failure. */

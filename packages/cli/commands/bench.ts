@@ -9,6 +9,7 @@ import { settingField } from '#process/settings';
 import { CONCERN, type Context, defineCommand, given, numberField } from '../command-line/command';
 import { confirmChange, YES } from '../command-line/consent';
 import { EXIT, WrongUse } from '../io/outcome';
+import { entryCount, notify } from '../io/output';
 import { Load, type LoadOptions } from './bench-load';
 
 const PROGRESS_MS = 1_000;
@@ -52,7 +53,7 @@ export const BENCH = defineCommand(PROGRAM, async ({ values }, context) => {
   if (!values['--yes']) await confirmChange(question, 'yes', context);
   const message = 'x'.repeat(size);
   const concern = given({ w: values['--w'], timeoutMs: values['--timeout'] });
-  const load = await context.host.interruptible(async (signal) => {
+  const { load, isInterrupted } = await context.host.interruptible(async (signal) => {
     const running = new Load({
       append: (appendSignal) => context.log.append(message, { ...concern, signal: appendSignal }),
       durationMs: seconds * 1_000,
@@ -60,10 +61,14 @@ export const BENCH = defineCommand(PROGRAM, async ({ values }, context) => {
       signal,
     });
     await withProgress(running, { durationMs: seconds * 1_000 }, context);
-    return running;
+    return { load: running, isInterrupted: signal.aborted };
   });
   await show(load, context);
-  return load.failures === 0 && load.latencies.count > 0 ? EXIT.done : EXIT.refused;
+  const { latencies, unanswered } = load;
+  if (isInterrupted)
+    notify(context, `interrupted: ${entryCount(latencies.count)} stored, and ${unanswered} more may be in the log`);
+  if (load.failures === 0 && latencies.count > 0) return EXIT.done;
+  return isInterrupted && unanswered > 0 ? EXIT.unknown : EXIT.refused;
 });
 
 /** Runs the load, and reports its progress every second. */

@@ -18,6 +18,7 @@ import { timeField } from '../command-line/time-option';
 import { retire } from '../consumer/retire';
 import { resolveTarget, rewind, rewindable, type Target } from '../consumer/rewind';
 import { countedConsumer, inputStart, type StoredConsumer, storedConsumer } from '../consumer/stored-consumer';
+import { changing } from '../io/interrupt';
 import { EXIT, WrongUse } from '../io/outcome';
 import { entryCount, notify } from '../io/output';
 
@@ -116,7 +117,8 @@ function ageText(ms: number | null = null): string {
 }
 
 async function retireNow(name: string, context: Context): Promise<void> {
-  const position = await new Waits(context).explained(retire(context.log, name));
+  const doubt = `${name} may be retired, now or later. To check, run rlog consumers.`;
+  const position = await changing(context.host, doubt, () => new Waits(context).explained(retire(context.log, name)));
   const sentence = `${name} is retired. If it runs again, it continues from position ${position}.`;
   await context.output.row({ consumer: name, position, retired: true }, [name, position], sentence);
 }
@@ -200,7 +202,9 @@ async function rewindTo(asked: Target | Date, name: string, isSure: boolean, con
     const effect = `This rewinds ${name} from position ${position} to ${to}: its output and effects happen again.`;
     await confirmChange(effect, name, context);
   }
-  const { position: to, previous, isInputKnown } = await new Waits(context).explained(rewind(log, name, target));
+  const doubt = `${name} may be fenced or rewound, now or later. To check, run rlog consumer ${name}.`;
+  const rewound = await changing(context.host, doubt, () => new Waits(context).explained(rewind(log, name, target)));
+  const { position: to, previous, isInputKnown } = rewound;
   // A consumer's position entries also record which input it reads. If the last one was trimmed and the input
   // cannot be learnt from the master, the rewind cannot carry it over.
   if (!isInputKnown)

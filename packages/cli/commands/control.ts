@@ -9,6 +9,7 @@ import { textField } from '#process/setting-fields';
 import { capitalLabel } from '#protocol/node-label';
 import { LauncherClient } from '../cluster/launcher';
 import { type Command, defineLocal } from '../command-line/command';
+import { changing } from '../io/interrupt';
 import { EXIT } from '../io/outcome';
 
 const DATA = option('DIR', "the cluster's data folder (./data)", textField(null), { variable: 'RLOG_DATA' });
@@ -34,13 +35,15 @@ function defineControl(action: NodeAction, definition: Definition): Command {
     operands: { min: unnamed === undefined ? 1 : 0, max: 64, rule: 'the name of a node is needed' },
     notes: `${NOTES}\n\nExample:\n  ${example}`,
   });
-  return defineLocal(program, async ({ values, operands }, { output }) => {
+  return defineLocal(program, async ({ values, operands }, { host, output }) => {
     const launcher = await LauncherClient.find(values['--data']);
     const isMeant = ({ state }: LaunchedNode) => state === unnamed?.state;
     const names = operands.length > 0 ? operands : (await launcher.nodes()).filter(isMeant).map(({ id }) => id);
     if (names.length === 0 && unnamed !== undefined) await output.say(unnamed.none);
     // The successful changes are printed even if the request for another node fails.
-    const results = await Promise.allSettled(names.map((name) => launcher.tell(name, action)));
+    const results = await changing(host, `${names.join(', ')} may still ${action}. To check, run rlog status.`, () =>
+      Promise.allSettled(names.map((name) => launcher.tell(name, action))),
+    );
     for (const result of results) {
       if (result.status === 'rejected') continue;
       const node = result.value;

@@ -6,9 +6,12 @@ import { defineProgram } from '#process/cli/program';
 import { quantityOf } from '#process/config/quantities';
 import { findNodes } from '../cluster/nodes';
 import { type Context, defineCommand } from '../command-line/command';
+import { changing } from '../io/interrupt';
 import { EXIT, WrongUse } from '../io/outcome';
 
 type Faults = Readonly<Record<string, number | boolean>>;
+
+const DOUBT = 'the faults may be set on some of the nodes. Repeating the command is safe.';
 
 export const FAULTS = defineCommand(
   defineProgram({
@@ -38,7 +41,9 @@ Examples:
     const titles = ['fault', 'value'];
     const isChange = isOff || settings.length > 0;
     for (const [at, { log, current }] of nodes.entries()) {
-      const faults = isChange ? await log.call<Faults>('PUT', '/faults', isOff ? noneOf(current) : change) : current;
+      const set = (signal: AbortSignal): Promise<Faults> =>
+        log.call('PUT', '/faults', isOff ? noneOf(current) : change, { signal });
+      const faults = isChange ? await changing(context.host, DOUBT, set) : current;
       const rows = Object.entries(faults).map(([name, value]) => [name, String(value)]);
       const node = names[at] ?? '';
       if (nodes.length === 1) await context.output.table(faults, titles, rows);

@@ -8,6 +8,7 @@ import { findNodes } from '../cluster/nodes';
 import { type Context, defineCommand, given, numberField } from '../command-line/command';
 import { confirm, YES } from '../command-line/consent';
 import { rerunAdvice } from '../command-line/rerun';
+import { changing } from '../io/interrupt';
 import { EXIT, WrongUse } from '../io/outcome';
 
 const TIMEOUT_S = 60;
@@ -74,9 +75,12 @@ export async function forceLog(
     const unattendedArgs = name === undefined ? `the log's name and --yes: ${logName} --yes` : '--yes';
     return confirm('This cannot be undone.', name ?? logName, context, unattendedArgs);
   };
-  const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clientsWithoutRetry, {
-    tell: (text) => host.printToStderr(text),
-    confirm: isSure ? null : askUser,
-  });
+  const doubt = 'the log may be forced, now or later, and nodes may have set entries aside. To check, run rlog doctor.';
+  const forced = await changing(host, doubt, () =>
+    force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clientsWithoutRetry, {
+      tell: (text) => host.printToStderr(text),
+      confirm: isSure ? null : askUser,
+    }),
+  );
   await output.row(forced, [forced.log, forced.result], forced.result);
 }

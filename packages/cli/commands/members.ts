@@ -10,6 +10,7 @@ import { capitalLabel, nodeLabel } from '#protocol/node-label';
 import { Waits } from '../cluster/waits';
 import { type Context, defineCommand } from '../command-line/command';
 import { confirmChange, YES } from '../command-line/consent';
+import { changing } from '../io/interrupt';
 import { EXIT, WrongUse } from '../io/outcome';
 import { forceLog, showPlan } from './force';
 
@@ -50,7 +51,9 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   add: async (node, context) => {
     const { log, output, host } = context;
-    const member = await new Waits(context).changed(log.call<Member>('POST', '/members', { id: required(node) }));
+    const member = await changeMembers(`${nodeLabel(required(node))} may be added`, context, (signal) =>
+      log.call<Member>('POST', '/members', { id: node }, { signal }),
+    );
     await output.row(member, [required(node), 'is a member'], `${capitalLabel(required(node))} is a member.`);
     if (member.lastSeenMs === null)
       host.printToStderr(
@@ -61,15 +64,18 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     const { log, output } = context;
     const loss = `This removes ${nodeLabel(required(node))}: its queue is deleted, and it no longer counts toward a quorum.`;
     if (!isSure) await confirmChange(loss, required(node), context);
-    await new Waits(context).changed(log.call('DELETE', `/members/${encodeURIComponent(required(node))}`));
+    await changeMembers(`${nodeLabel(required(node))} may be removed`, context, (signal) =>
+      log.call('DELETE', `/members/${encodeURIComponent(required(node))}`, undefined, { signal }),
+    );
     await output.row(
       { id: node, removed: true },
       [required(node), 'is no member any more'],
       `${capitalLabel(required(node))} was removed.`,
     );
   },
-  transfer: async (node, { log, output }) => {
-    const { master, url } = await log.transfer(node);
+  transfer: async (node, { host, log, output }) => {
+    const doubt = 'the leadership may be transferred, now or later. To check, run rlog status.';
+    const { master, url } = await changing(host, doubt, (signal) => log.transfer(node, { signal }));
     await output.row(
       { master, url },
       [master, 'is the master', url ?? ''],
@@ -100,6 +106,17 @@ export const MEMBERS = defineCommand(
   },
   WORDS,
 );
+
+/** Awaits a change of the members. `doubt` says what may happen if the command is interrupted. */
+function changeMembers<Result>(
+  doubt: string,
+  context: Context,
+  change: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  return changing(context.host, `${doubt}, now or later. To check, run rlog members.`, (signal) =>
+    new Waits(context).changed(change(signal)),
+  );
+}
 
 function required(node: string | undefined): string {
   if (node === undefined) throw new WrongUse('the name of a node is needed');

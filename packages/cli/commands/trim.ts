@@ -3,6 +3,7 @@ import { defineProgram, flag } from '#process/cli/program';
 import { Waits } from '../cluster/waits';
 import { defineCommand, seqIn } from '../command-line/command';
 import { confirmChange, YES } from '../command-line/consent';
+import { changing } from '../io/interrupt';
 import { EXIT } from '../io/outcome';
 
 const BYTES_STAY = 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
@@ -41,9 +42,11 @@ Examples:
         context,
       );
     const purge = values['--purge'];
-    const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before, ...(purge && { purge }) });
+    const trim = (signal: AbortSignal): Promise<{ readonly first: number }> =>
+      log.call('POST', '/log/trim', { before, ...(purge && { purge }) }, { signal });
+    const doubt = `the entries before ${before} may be trimmed, now or later. Repeating the command is safe.`;
     // If the trim takes long because no master answers or accepts appends, `Waits` tells the user so.
-    const trimmed = await new Waits(context).changed(trim);
+    const trimmed = await changing(host, doubt, (signal) => new Waits(context).changed(trim(signal)));
     const purged = purge ? ` The entries before ${before} are purged from every member's disk.` : '';
     await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.${purged}`);
     if (!purge && !output.isJson) host.printToStderr(BYTES_STAY);

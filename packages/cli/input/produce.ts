@@ -20,6 +20,7 @@ import { AbortedError, isRefusal, RefusedError, RlogError } from '#client/errors
 import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import { Waits } from '../cluster/waits';
 import type { Context } from '../command-line/command';
+import { interrupted } from '../io/interrupt';
 import { EXIT, exitCodeOf, lineOf, messageOf } from '../io/outcome';
 import { entryCount, inOneLine } from '../io/output';
 import type { Batches } from './batches';
@@ -139,7 +140,7 @@ class Producer {
     const stopped = new Promise<never>((_, reject) => {
       this.stop.signal.addEventListener('abort', () => reject(this.stop.signal.reason as Error));
     });
-    this.interrupt.addEventListener('abort', () => this.stop.abort(new AbortedError('interrupted', false)));
+    this.interrupt.addEventListener('abort', () => this.stop.abort(this.lastSentLine === 0 ? interrupted(false) : new AbortedError('interrupted', false)));
     try {
       await Promise.race([this.send(input), stopped]).finally(() => this.accounted);
       this.stop.signal.throwIfAborted();

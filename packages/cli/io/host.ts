@@ -24,8 +24,8 @@ export interface Host {
   /** Returns the bytes of standard input. */
   input(): AsyncIterable<Uint8Array>;
   /**
-   * Calls `run`. Until it settles, an interrupt (Ctrl-C) aborts the given signal instead of ending the
-   * process.
+   * Calls `run`. Until it settles, an interrupt aborts the given signal instead of ending the process. An
+   * *interrupt* is Ctrl-C, or any other signal that signals.ts lists.
    */
   interruptible<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result>;
   /**

@@ -7,8 +7,14 @@ import { createInterface } from 'node:readline';
 import { RlogError } from '#client/errors';
 import { fileReason } from '#process/file-error';
 import type { Host } from './host';
+import { EXIT } from './outcome';
+import { ENDING_SIGNALS, STOP_REQUESTS } from './signals';
 
-const INTERRUPTS = ['SIGINT', 'SIGTERM'] as const;
+/**
+ * A second signal ends the process at once, but only after this time. One Ctrl-C can arrive twice, from the
+ * terminal and from npm, and the second copy must not cut off the report.
+ */
+const SECOND_SIGNAL_MS_MIN = 500;
 const URL_PASSWORD = /(:\/\/[^\s"/:]*):[^\s"/]*@/g;
 const ERASE_LINE = '\r\u001b[K';
 /**
@@ -25,6 +31,8 @@ export class ProcessHost implements Host {
   private progressAt = performance.now();
   private showsProgress = false;
   private readsInput = false;
+  /** The first signal that has interrupted the command, or null if none has. */
+  private interrupt: { readonly name: NodeJS.Signals; readonly at: number } | null = null;
 
   /**
    * @param isJson whether `--json` was given. Programs then parse standard error, so progress is shown only
@@ -87,24 +95,39 @@ export class ProcessHost implements Host {
     return process.stdin;
   }
 
-  /** Handles each signal only once, so that a second Ctrl-C ends the process. */
   async interruptible<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const interrupt = new AbortController();
-    const abort = () => interrupt.abort();
-    for (const name of INTERRUPTS) process.once(name, abort);
+    const onSignal = (name: NodeJS.Signals): void => {
+      this.interrupt ??= { name, at: performance.now() };
+      if (performance.now() - this.interrupt.at >= SECOND_SIGNAL_MS_MIN) {
+        process.off(name, onSignal);
+        process.kill(process.pid, name);
+      }
+      interrupt.abort();
+    };
+    for (const name of ENDING_SIGNALS) process.on(name, onSignal);
     try {
       return await run(interrupt.signal);
     } finally {
-      for (const name of INTERRUPTS) process.off(name, abort);
+      // After an interrupt the listeners stay, because the report has yet to be printed.
+      if (this.interrupt === null) for (const name of ENDING_SIGNALS) process.off(name, onSignal);
     }
   }
 
   /**
-   * Cleans up after the command. Standard input is closed, because an idle pipe would keep the process alive.
+   * Cleans up after the command, and sets the exit code. Standard input is closed, because an idle pipe would
+   * keep the process alive.
    */
-  close(): void {
+  close(code: number): void {
     this.clearProgress();
     if (this.readsInput) process.stdin.destroy();
+    process.exitCode = code;
+    if (this.interrupt === null) return;
+    // A relay or a benchmark succeeds if it is asked to stop. A supervisor must not take a signal such as
+    // SIGXCPU for that.
+    if (code === EXIT.done && !STOP_REQUESTS.includes(this.interrupt.name)) process.exitCode = EXIT.unknown;
+    // The interrupted step may still be running, and must change nothing after its report.
+    process.stderr.write('', () => process.exit());
   }
 
   private clearProgress(): void {
