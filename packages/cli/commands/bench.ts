@@ -39,7 +39,7 @@ const PROGRAM = defineProgram({
   notes: `The test messages stay in the log, so the command asks first. All appends share one client, which
 batches them. With --rate, latency counts from the scheduled send time, which avoids coordinated
 omission. Ctrl-C stops early and prints the results so far.
-Exit code 1: appends failed, or none was answered.
+Exit code 1: appends failed, or none was answered; 3 if the command was also interrupted.
 
 Examples:
   rlog bench --w majority
