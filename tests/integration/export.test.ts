@@ -58,8 +58,9 @@ async function copyStreams(source, target) {
   expect(JSON.parse(result)).toEqual({ entries: 8, repeated: 7, last: 1508 });
   const copied = (await linesOf(target, 'export --from 1501')).map((line) => JSON.parse(line));
   const changed = { ts: expect.any(String), epoch: expect.any(Number) };
+  const originals = lines.map((line) => JSON.parse(line.replace(':1503,"message', ':0,"message')));
   expect(copied).toEqual(
-    lines.map((line) => ({ ...JSON.parse(line.replace(':1503,"message', ':0,"message')), ...changed })),
+    originals.map((entry) => ({ ...entry, ...changed, headers: { ...entry.headers, 'rlog-first-ts': entry.ts } })),
   );
 }
 

@@ -46,7 +46,8 @@ Example:
     const selection = { ...startIn(values), ...given({ stream }) };
     const copy = async (write: (text: string) => Promise<void>): Promise<void> => {
       const entries = await entriesFrom(selection, allowStale, context);
-      for await (const text of linesOf(entries, from === null && stream === null, context)) await write(jsonLines(text));
+      for await (const text of linesOf(entries, from === null && stream === null, context))
+        await write(jsonLines(text));
     };
     // A *sink* is standard output, a path such as `/dev/fd/3`, a pipe or a device. It is written directly.
     const written = (await isSink(path))

@@ -1,6 +1,7 @@
 /**
  * Defines `rlog import`, which appends the entries of an export, or another system's events. An exported
- * entry gets a new seq, epoch and time, and keeps its other fields unless an option changes them.
+ * entry gets a new seq, epoch and time, and keeps its other fields unless an option changes them. Its first
+ * time goes into a header.
  *
  * The modules in ../input parse the input into *units*: the entries that are appended together or not at all.
  * ../input/produce.ts appends the units in order.
@@ -13,17 +14,20 @@ import { type Batches, mapBatches } from '../input/batches';
 import type { Bytes } from '../input/encoding';
 import { eventTextsIn } from '../input/event-texts';
 import { type Changes, type ExportedEntry, exportedEntryIn } from '../input/exported-entry';
+import { FIRST_TIME_HEADER, FirstTimes } from '../input/first-time';
 import { type ImportRun, importAdvice } from '../input/import-advice';
 import { arraysIn, IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input/import-options';
+import { type Deviations, reportImport } from '../input/import-report';
 import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
 import type { InputEntry } from '../input/produce';
-import { type InputUnit, type Produced, produce } from '../input/produce';
+import { type InputUnit, produce } from '../input/produce';
 import { type Mapping, RawEvents } from '../input/raw-event';
-import { importedStream, SKIPPED, type StreamOf } from '../input/stream-names';
+import { SharedBeginning } from '../input/shared-beginning';
+import { importedStream, SKIPPED, type StreamOf, UnusedOptions } from '../input/stream-names';
 import { unitsIn, without } from '../input/units';
 import { EXIT } from '../io/outcome';
-import { entryCount, inOneLine } from '../io/output';
+import { inOneLine } from '../io/output';
 import { bytesFrom, isStandardInput } from '../io/source';
 
 /**
@@ -31,13 +35,6 @@ import { bytesFrom, isStandardInput } from '../io/source';
  * Each name is reported once, but the input can contain any number of names.
  */
 const NAMES_MAX = 100;
-
-/** The numbers of entries that were left out on request. */
-interface LeftOut {
-  bookkeeping: number;
-  /** The entries of skipped streams. */
-  skipped: number;
-}
 
 export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [path = '-'] }, context) => {
   const mapping = mappingIn(values);
@@ -51,8 +48,11 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   };
   const ended = new AbortController();
   const input = bytesFrom(path, context.host, ended.signal);
-  const leftOut: LeftOut = { bookkeeping: 0, skipped: 0 };
-  let units = mapping === null ? exportedUnitsIn(input, values, context) : eventsIn(input, mapping, values, context);
+  const leftOut = { bookkeeping: 0, skipped: 0 };
+  const unused = new UnusedOptions(values);
+  const reading: Reading = { input, values, streamOf: streamsBy(values, unused, context.host), signal: ended.signal };
+  const raw = mapping === null ? null : eventsIn(mapping, reading, context);
+  let units = raw?.units ?? exportedUnitsIn(reading, context);
   if (values['--skip-stream'] !== null || values['--invalid-streams'] === 'skip')
     units = without(
       units,
@@ -67,45 +67,35 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
     units = values['--renumber']
       ? without(units, isOfConsumer, () => (leftOut.bookkeeping += 1))
       : withConditionalPositions(units);
-  const produced = await produce(units, context, {
+  const times = new FirstTimes(context, ended.signal);
+  const produced = await produce(raw === null ? times.fitted(units) : units, context, {
     options: given({ w: values['--w'] }),
     // With this flag, an entry that the log has stored and then erased counts as repeated. Also, what an
     // export adds to an entry does not count against the master's MAX_BODY_BYTES.
     importing: true,
     advice: (_, error, unit) => importAdvice(error, unit, run),
   }).finally(() => ended.abort());
-  if (produced.code === EXIT.done) await report(produced, leftOut, context);
-  return produced.code;
+  if (produced.code !== EXIT.done) return produced.code;
+  const deviations: Deviations = {
+    ...leftOut,
+    withoutTime: times.omitted,
+    streamFallbacks: raw?.events.fallbacks.stream ?? 0,
+    typeFallbacks: raw?.events.fallbacks.type ?? 0,
+    unusedOptions: unused.all,
+    mayBeOtherFile: raw?.beginning.isUncertain ?? false,
+  };
+  await reportImport(produced, deviations, context);
+  return EXIT.done;
 });
-
-function report(
-  { entries, repeated, last }: Produced,
-  { bookkeeping, skipped }: LeftOut,
-  { host, output }: Context,
-): Promise<void> {
-  if (skipped > 0) host.printToStderr(`Omitted ${entryCount(skipped)} of skipped streams.`);
-  if (bookkeeping > 0) host.printToStderr(`Omitted ${entryCount(bookkeeping)} of consumers, which start over.`);
-  else if (entries + skipped === 0) host.printToStderr('The input has no entries.');
-  // The terminal and JSON forms of the result include the number of repeated entries, but the row for a pipe
-  // does not.
-  if (repeated > 0 && !host.isTerminal && !output.isJson)
-    host.printToStderr(`Skipped ${entryCount(repeated)} that the log already had, by id; added ${entries - repeated}.`);
-  const counts = `${entries - repeated} new and ${repeated} already in the log, up to entry ${last}.`;
-  const sentence = entries === 0 ? 'Nothing was imported.' : counts;
-  return output.row(
-    { entries, repeated, last, ...(skipped > 0 && { skipped }) },
-    [entryCount(entries), `up to ${last}`],
-    sentence,
-  );
-}
 
 /**
  * Returns the function that maps a stream name of the input to the name to store. It warns once about each
  * stream that it renames or skips.
  */
-function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
+function streamsBy(values: ImportValues, unused: UnusedOptions, host: Context['host']): StreamOf {
   const reported = new Set<string>();
   return (name, line) => {
+    unused.see(name);
     const stream = importedStream(name, values);
     const isKept = stream === name && stream !== SKIPPED;
     if (stream === null || isKept || reported.has(name) || reported.size > NAMES_MAX) return stream;
@@ -116,15 +106,30 @@ function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
   };
 }
 
-function eventsIn(input: Bytes, mapping: Mapping, values: ImportValues, { host }: Context): Batches<InputUnit> {
-  const events = new RawEvents(mapping, streamsBy(values, host));
-  const texts = eventTextsIn(input, arraysIn(values));
-  return mapBatches(texts, (text): InputUnit => [events.entryOf(text)]);
+interface Reading {
+  readonly input: Bytes;
+  readonly values: ImportValues;
+  readonly streamOf: StreamOf;
+  /** Aborts when the import has ended. */
+  readonly signal: AbortSignal;
 }
 
-function exportedUnitsIn(input: Bytes, values: ImportValues, context: Context): Batches<InputUnit> {
+/** Returns the units of another system's events, and the stages that have counts to report. */
+function eventsIn(
+  mapping: Mapping,
+  { input, values, streamOf, signal }: Reading,
+  context: Context,
+): { readonly units: Batches<InputUnit>; readonly events: RawEvents; readonly beginning: SharedBeginning } {
+  const events = new RawEvents(mapping, streamOf);
+  const beginning = new SharedBeginning(mapping, context, signal);
+  const entries = mapBatches(eventTextsIn(input, arraysIn(values)), (text) => events.entryOf(text));
+  const checked = mapping.paths.id === undefined ? beginning.checked(entries) : entries;
+  return { units: mapBatches(checked, (entry): InputUnit => [entry]), events, beginning };
+}
+
+function exportedUnitsIn({ input, values, streamOf }: Reading, context: Context): Batches<InputUnit> {
   const { '--drop-positions': dropPositions, '--drop-unknown': dropUnknown, '--renumber': renumber } = values;
-  const changes = { dropPositions, dropUnknown, renumber, streamOf: streamsBy(values, context.host) };
+  const changes = { dropPositions, dropUnknown, renumber, streamOf };
   return unitsIn(entriesIn(input, changes, context), values['--allow-partial']);
 }
 
@@ -136,6 +141,7 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
   let isFirst = true;
   let lastSeq = 0;
   let hasGap = false;
+  let hasForeignTime = false;
   const reported = new Set<string>();
   return mapBatches(jsonValuesIn(input), (value) => {
     const exported = exportedEntryIn(value, changes, isFirst);
@@ -151,6 +157,10 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
       host.printToStderr(
         `The input lacks entry ${lastSeq + 1}. Later entries get other seqs, and may get other versions.`,
       );
+    }
+    if (exported.hasForeignTime && !hasForeignTime) {
+      hasForeignTime = true;
+      host.printToStderr(`The member "ts" goes into the header ${FIRST_TIME_HEADER}, first on line ${value.line}.`);
     }
     isFirst = false;
     lastSeq = seq;

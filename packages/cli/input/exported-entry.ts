@@ -2,10 +2,11 @@
 import { JsonLimitError, jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
 import { streamNameFault } from '#protocol/stream';
+import { withFirstTime } from './first-time';
 import { InputError, type Remedy } from './input-error';
 import { kindOf, quoted } from './json-members';
 import type { Line } from './lines';
-import { duplicateIn, type Fields, isOrdinal, partialStampIn, unknownIn } from './lost-members';
+import { duplicateIn, type Fields, isCondition, isOrdinal, partialStampIn, unknownIn } from './lost-members';
 import type { InputEntry } from './produce';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
@@ -18,10 +19,12 @@ export interface ExportedEntry {
   readonly seq: number | undefined;
   readonly part: Part;
   /**
-   * The names of the input's members that are not stored. `seq`, `epoch` and `ts` are not listed if all three
-   * are present, as in any export.
+   * The names of the input's members that are not stored. `seq` and `epoch` are not listed if they come
+   * together with `ts`, as in any export.
    */
   readonly dropped: readonly string[];
+  /** Whether the entry has a time that is kept, although it lacks the `seq` or `epoch` of an export. */
+  readonly hasForeignTime: boolean;
 }
 
 /** The changes that the user's options allow the import to make. */
@@ -71,6 +74,11 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   const faults = faultsOf(fields);
   if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, suggestRaw());
   if (duplicate !== null) throw new InputError(line, `has ${quoted([duplicate])} twice`, suggestRaw());
+  const condition = unknown.find(isCondition);
+  if (condition !== undefined) {
+    const fault = `has the condition ${quoted([condition])}, but an import honours only "expectedVersion"`;
+    throw new InputError(line, fault, suggestRaw(`Rename or remove it. ${AS_EVENTS}`));
+  }
   if (unknown.length > 0 && !dropUnknown) {
     const remedy = suggestRaw(`Add --drop-unknown to omit them. ${AS_EVENTS}`) ?? DROP_UNKNOWN;
     throw new InputError(line, `has members that an entry cannot keep: ${quoted(unknown)}`, remedy);
@@ -83,7 +91,10 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
     );
   if (mappedStream !== undefined) fields.stream = mappedStream;
   const exported = fields as unknown as Entry & NewEntry;
-  const { id, seq, stream, version, type, headers, message, part = SINGLE } = exported;
+  const { id, seq, stream, version, type, message, part = SINGLE } = exported;
+  // A `ts` that no log has written is unknown.
+  const ts = unknown.includes('ts') ? undefined : exported.ts;
+  const headers = withFirstTime(exported.headers, ts);
   // `streamOf` returns `SKIPPED` for a stream that the user leaves out, so its positions are no obstacle.
   if (stream !== undefined && stream !== SKIPPED && position !== undefined && !dropPositions) {
     const fault = `holds a position of the consumer "${stream}", which needs --drop-positions because seqs change`;
@@ -91,13 +102,23 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   }
   const previousVersion = stream === undefined || version === undefined ? exported.expectedVersion : version - 1;
   const expectedVersion = renumber ? undefined : previousVersion;
+  if (exported.expectedVersion !== undefined && exported.expectedVersion !== expectedVersion) {
+    const rival = renumber ? '--renumber would ignore' : `contradicts "version": ${version}`;
+    throw new InputError(line, `has "expectedVersion": ${exported.expectedVersion}, which ${rival}`);
+  }
   // A position is reset to 0 instead of removed. Without a position the entry would count as input for
   // consumers, and the consumer's stream would become an ordinary stream.
   const newPosition = stream === undefined || position === undefined ? undefined : 0;
   const entry = { line, id, stream, type, headers, position: newPosition, message, expectedVersion };
   // `partialStampIn` names `seq`, `epoch` and `ts` if only some of them are present.
-  const dropped = unknown.concat(partialStampIn(fields));
-  return { entry: entry satisfies EveryField<InputEntry>, seq: isOrdinal(seq) ? seq : undefined, part, dropped };
+  const partialStamp = partialStampIn(fields);
+  return {
+    entry: entry satisfies EveryField<InputEntry>,
+    seq: isOrdinal(seq) ? seq : undefined,
+    part,
+    dropped: unknown.concat(partialStamp.filter((name) => name !== 'ts')),
+    hasForeignTime: ts !== undefined && partialStamp.length > 0,
+  };
 }
 
 function faultsOf(fields: Fields): string[] {

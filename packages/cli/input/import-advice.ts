@@ -56,10 +56,16 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   return `Running the import again is safe: ${SKIPS}.`;
 }
 
-/** Returns advice to repeat the command with the remedy's options. They are inserted before any `--`. */
+/**
+ * Returns advice to repeat the command with the remedy's options. They are inserted before any `--`, and
+ * replace an earlier value of the same option.
+ */
 function adviceOf({ lead, options }: Remedy, { args, isPiped }: ImportRun): string {
   const incompatible: readonly string[] = options.includes('--raw') ? EXPORT_FLAGS : [];
-  const kept = args.filter((arg) => !incompatible.includes(arg));
+  const [replaced] = options.length === 2 ? options : [];
+  const isReplaced = (arg: string, at: number): boolean =>
+    replaced !== undefined && (arg.split('=')[0] === replaced || args[at - 1] === replaced);
+  const kept = args.filter((arg, at) => !incompatible.includes(arg) && !isReplaced(arg, at));
   const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
   return rerunAdvice({
     lead: `${lead}, ${isPiped ? 'pipe the same input to' : 'run'}`,

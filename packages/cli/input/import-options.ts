@@ -6,6 +6,7 @@ import { CONCERN, given } from '../command-line/command';
 import { FIELD_OPTIONS } from '../command-line/entry-options';
 import { WrongUse } from '../io/outcome';
 import type { Arrays } from './event-texts';
+import { FIRST_TIME_HEADER } from './first-time';
 import { EXPORT_FLAGS } from './import-advice';
 import { HASHED_ID_LENGTH, type Mapping } from './raw-event';
 import { STREAM_OPTIONS } from './stream-names';
@@ -43,7 +44,8 @@ export const IMPORT_PROGRAM = defineProgram({
 or with -.
 
 In an export, each entry needs the strings "id" and "message". Stream, version, type and headers are
-kept, and atomic appends ("part") stay atomic. Seqs and timestamps are new.
+kept, and atomic appends ("part") stay atomic. Seqs and timestamps are new; the first timestamp goes
+into the header ${FIRST_TIME_HEADER}.
 
 With --raw, a FIELD is a name or a dotted path, and holds a string or a number. Without --id-field,
 an event's id is a hash of the input up to that event. An input with an array beside other top-level

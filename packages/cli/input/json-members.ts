@@ -5,6 +5,7 @@
  * the same name. The functions here do not validate: the text must be valid JSON.
  */
 import { createScanner } from 'jsonc-parser';
+import { foldName } from '#protocol/names';
 
 export interface Member {
   /** The member's name, or the index of an array's element. */
@@ -62,6 +63,21 @@ export function valuesAt(members: readonly Member[], path: string): string[] {
       for (const value of valuesAt(membersOf(text), path.slice(name.length + 1))) values.push(value);
   }
   return values;
+}
+
+/**
+ * Returns a path of the members that differs from `path` only in ways that `foldName` ignores, or null if
+ * there is none.
+ */
+export function pathLike(members: readonly Member[], path: string): string | null {
+  const wanted = foldName(path);
+  for (const { name, text } of members) {
+    const folded = foldName(name);
+    if (folded === wanted) return name;
+    const rest = wanted.startsWith(`${folded}.`) ? pathLike(membersOf(text), wanted.slice(folded.length + 1)) : null;
+    if (rest !== null) return `${name}.${rest}`;
+  }
+  return null;
 }
 
 /** Returns a string's content, or a number as it is written. Returns null for any other value. */

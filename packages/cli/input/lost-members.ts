@@ -6,6 +6,7 @@
  * systems use the same names for real data, so the value must also look like one that a log has written.
  */
 import { NEW_ENTRY_FIELDS } from '#protocol/entry';
+import { foldName } from '#protocol/names';
 import { type Member, membersOf } from './json-members';
 
 export type Fields = Record<string, unknown>;
@@ -44,6 +45,11 @@ const STAMP = ['seq', 'epoch', 'ts'];
 
 export function isOrdinal(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) > 0;
+}
+
+/** Returns whether the name is that of a condition on an append, in any spelling. */
+export function isCondition(name: string): boolean {
+  return /^(?:rlog)?expect(?:ed)?(?:version|seq)$/.test(foldName(name));
 }
 
 /** Returns the names of the members that belong to neither an exported entry nor a receipt. */

@@ -140,7 +140,9 @@ class Producer {
     const stopped = new Promise<never>((_, reject) => {
       this.stop.signal.addEventListener('abort', () => reject(this.stop.signal.reason as Error));
     });
-    this.interrupt.addEventListener('abort', () => this.stop.abort(this.lastSentLine === 0 ? interrupted(false) : new AbortedError('interrupted', false)));
+    this.interrupt.addEventListener('abort', () =>
+      this.stop.abort(this.lastSentLine === 0 ? interrupted(false) : new AbortedError('interrupted', false)),
+    );
     try {
       await Promise.race([this.send(input), stopped]).finally(() => this.accounted);
       this.stop.signal.throwIfAborted();

@@ -15,7 +15,7 @@ import { jsonFault } from '#protocol/bounded-json';
 import { idFault } from '#protocol/entry';
 import { streamNameFault } from '#protocol/stream';
 import { InputError, type Remedy } from './input-error';
-import { kindOf, type Member, membersOf, quoted, scalarIn, valuesAt } from './json-members';
+import { kindOf, type Member, membersOf, pathLike, quoted, scalarIn, valuesAt } from './json-members';
 import type { Line } from './lines';
 import type { InputEntry } from './produce';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
@@ -53,7 +53,18 @@ export const HASHED_ID_LENGTH = 22;
  */
 export const EVENT_MIB_MAX = 2.5;
 
+/** The entry of an event, with its place in the chain of hashes. */
+export interface RawEntry extends InputEntry {
+  readonly id: string;
+  /** The hash of the input before this event. It has no meaning if the ids come from a field. */
+  readonly previousHash: string;
+}
+
 export class RawEvents {
+  /** The numbers of stored events that lack the field, and have got the value of `--stream` or `--type`. */
+  readonly fallbacks = { stream: 0, type: 0 };
+  /** The fields that no event has been asked for yet. A skipped event is asked only for its stream. */
+  private readonly unread = new Set<FieldName>(['stream', 'type', 'id']);
   private count = 0;
   private lastLine = 0;
   private hash: string;
@@ -74,8 +85,9 @@ export class RawEvents {
    * previous hash.
    * @throws InputError
    */
-  entryOf({ line, text, isChecked }: EventText): InputEntry {
+  entryOf({ line, text, isChecked }: EventText): RawEntry {
     const { paths, fixed, idPrefix } = this.mapping;
+    const previousHash = this.hash;
     this.count += 1;
     // If several events share a line, an error also gives the event's number.
     const place = line === this.lastLine ? `(event ${this.count}) ` : '';
@@ -91,10 +103,19 @@ export class RawEvents {
       if (path === undefined) return undefined;
       members ??= membersOf(text);
       const found = fieldIn(members, field, { path, prefix });
+      const isFirst = this.unread.delete(field);
       if ('value' in found) return found.value;
+      // A fallback would hide a misspelt option, and the corrected import would then get id conflicts.
+      const meant = isFirst && valuesAt(members, path).length === 0 ? pathLike(members, path) : null;
+      if (meant !== null) {
+        const remedy = { lead: 'To use that field', options: [`--${field}-field`, meant] };
+        return refuse(`has no field "${path}" for --${field}-field, but has ${quoted([meant])}`, remedy);
+      }
       if (field === 'id' || found.isAbsent !== true) return refuse(found.fault);
       // If the very first event lacks the field, the option is probably mistyped, so no default is suggested.
-      return fixed[field] ?? refuse(found.fault, this.count > 1 ? suggestDefault(field) : undefined);
+      if (fixed[field] === undefined) return refuse(found.fault, this.count > 1 ? suggestDefault(field) : undefined);
+      this.fallbacks[field] += 1;
+      return fixed[field];
     };
     const sourceStream = read('stream');
     const targetStreamOf = (name: string): string =>
@@ -106,15 +127,21 @@ export class RawEvents {
     const stream = sourceStream === undefined ? fixed.stream : targetStreamOf(sourceStream);
     // A skipped event still advances the hash, so that the other events keep their ids in a rerun that does
     // not skip it.
-    if (stream === SKIPPED) return { line, id: this.nextHash(text), stream, message: text };
+    if (stream === SKIPPED) return { line, id: idPrefix + this.nextHash(text), stream, message: text, previousHash };
     const type = read('type') ?? fixed.type;
-    return { line, id: read('id', idPrefix) ?? idPrefix + this.nextHash(text), stream, type, message: text };
+    const id = read('id', idPrefix) ?? idPrefix + this.nextHash(text);
+    return { line, id, stream, type, message: text, previousHash };
   }
 
   private nextHash(text: string): string {
-    this.hash = createHash('sha256').update(this.hash).update(text).digest('base64url').slice(0, HASHED_ID_LENGTH);
+    this.hash = hashAfter(this.hash, text);
     return this.hash;
   }
+}
+
+/** Returns the hash of an input that continues with the event `text`, given the hash of the input before it. */
+export function hashAfter(previousHash: string, text: string): string {
+  return createHash('sha256').update(previousHash).update(text).digest('base64url').slice(0, HASHED_ID_LENGTH);
 }
 
 function suggestDefault(field: FieldName): Remedy {

@@ -68,12 +68,38 @@ export type StreamOf = (name: string, line: number) => string | null;
 export function importedStream(name: string, values: StreamValues): string | null {
   const renamed = values['--rename-stream']?.get(name);
   if (renamed !== undefined) return renamed;
-  const matches = (skipped: string): boolean =>
-    skipped.endsWith('*') ? name.startsWith(skipped.slice(0, -1)) : name === skipped;
-  if (values['--skip-stream']?.some(matches)) return SKIPPED;
+  if (values['--skip-stream']?.some((skipped) => isSkippedBy(skipped, name))) return SKIPPED;
   if (streamNameFault(name) === null) return name;
   if (values['--invalid-streams'] === null) return null;
   return values['--invalid-streams'] === 'skip' ? SKIPPED : escaped(name);
+}
+
+function isSkippedBy(skipped: string, name: string): boolean {
+  return skipped.endsWith('*') ? name.startsWith(skipped.slice(0, -1)) : name === skipped;
+}
+
+/** Finds the values of `--rename-stream` and `--skip-stream` that match no stream, and may be misspelt. */
+export class UnusedOptions {
+  private readonly renames: Set<string>;
+  private readonly skips: Set<string>;
+
+  constructor(values: StreamValues) {
+    this.renames = new Set(values['--rename-stream']?.keys());
+    this.skips = new Set(values['--skip-stream']);
+  }
+
+  see(name: string): void {
+    this.renames.delete(name);
+    for (const skipped of this.skips) if (isSkippedBy(skipped, name)) this.skips.delete(skipped);
+  }
+
+  /** The options that have matched no stream so far, each with its name in quotes. */
+  get all(): string[] {
+    return [
+      ...Array.from(this.renames, (name) => `--rename-stream ${JSON.stringify(name)}`),
+      ...Array.from(this.skips, (name) => `--skip-stream ${JSON.stringify(name)}`),
+    ];
+  }
 }
 
 /**

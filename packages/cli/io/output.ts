@@ -82,7 +82,9 @@ export function notifyOfWait(
   { host, output }: { readonly host: Host; readonly output: Output },
   waiting: string,
 ): void {
-  host.printToStderr(output.isJson ? JSON.stringify({ waiting: showInvisible(waiting) }) : `rlog: still waiting: ${waiting}`);
+  host.printToStderr(
+    output.isJson ? JSON.stringify({ waiting: showInvisible(waiting) }) : `rlog: still waiting: ${waiting}`,
+  );
 }
 
 /** Returns lines of JSON without the further characters at which some programs end a line. */

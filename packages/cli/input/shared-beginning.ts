@@ -1,0 +1,174 @@
+/**
+ * Stops `rlog import --raw` if its input begins like an input that the log has, and then differs from it. An
+ * id is a hash of the input up to its event (raw-event.ts), so the log would skip the shared events as repeats,
+ * although they belong to another file.
+ *
+ *     stored   a ── b ── c
+ *     input    a ── b ── d      d is the first new event, and c is its *rival*
+ *
+ * Events that the log has pass on at once, because appending them stores nothing. Before the first new event
+ * passes, the log is searched for a rival: an entry whose id is the hash of the same beginning and of its own
+ * message. A repeated, resumed or extended input has no rival.
+ *
+ * Other writers may have appended between two events of an import, and an import may have been resumed much
+ * later. So the search covers all entries after the last shared event.
+ */
+import { createHash } from 'node:crypto';
+import type { Entry, Health } from '#client/answers';
+import type { RlogClient } from '#client/client';
+import { isRefusal } from '#client/errors';
+import { VALUES_MAX } from '#client/read/filter';
+import type { ReadOptions } from '#client/read/read';
+import { isErased } from '#protocol/entry';
+import type { Context } from '../command-line/command';
+import { entryCount } from '../io/output';
+import { type Batches, listed } from './batches';
+import { InputError } from './input-error';
+import { HASHED_ID_LENGTH, hashAfter, type Mapping, type RawEntry } from './raw-event';
+import { SKIPPED } from './stream-names';
+
+const PROGRESS_ENTRIES = 10_000;
+
+export class SharedBeginning {
+  /** Whether the search has met trimmed, erased or unreadable entries, which may have been a rival. */
+  isUncertain = false;
+  /** The seq after the last event that the log is known to have, or null if it has none of the events. */
+  private searchFrom: number | null = null;
+  /** The event after the last event that the log is known to have. It may be of a skipped stream. */
+  private successor: RawEntry | undefined;
+  private linearizable: boolean | null = null;
+  private readonly log: RlogClient;
+
+  constructor(
+    private readonly mapping: Mapping,
+    private readonly context: Context,
+    /** Cancels the requests when the import ends. */
+    private readonly signal: AbortSignal,
+  ) {
+    this.log = context.connect(context.urls, context.bulkRetryMs);
+  }
+
+  /** @throws InputError in place of the batch with the first new event, if that event has a rival */
+  async *checked(input: Batches<RawEntry>): Batches<RawEntry> {
+    let hasPassed = false;
+    for await (const batch of listed(input)) {
+      if (!hasPassed) hasPassed = await this.check(batch);
+      yield batch;
+    }
+  }
+
+  /** Returns whether the batch has a new event, so that no later batch needs a check. */
+  private async check(batch: readonly RawEntry[]): Promise<boolean> {
+    const events = batch.filter(({ stream }) => stream !== SKIPPED);
+    const known = await this.countKnown(events);
+    const lastKnown = events[known - 1];
+    if (lastKnown === undefined) this.successor ??= batch[0];
+    else this.successor = batch[batch.indexOf(lastKnown) + 1];
+    const firstNew = events[known];
+    if (firstNew === undefined) return false;
+    if (this.searchFrom === null) return true;
+    const rival = await this.rivalOf([...new Set([this.successor ?? firstNew, firstNew])], this.searchFrom);
+    if (rival === null) return true;
+    // The suggested prefix depends only on the input, so that the advice is the same in every run.
+    const prefix = `${createHash('sha256').update(firstNew.id).digest('hex').slice(0, 8)}-`;
+    throw new InputError(
+      firstNew.line,
+      `differs from entry ${rival.seq}, which an earlier import stored after the same beginning. The log would skip the events before this line as repeats, so nothing new was added`,
+      {
+        lead: 'If you have edited a stored event, undo that. If this is another file, it needs its own --id-prefix. To store all its events',
+        options: ['--id-prefix', prefix],
+      },
+    );
+  }
+
+  /**
+   * Returns how many of the first events the log has. An import stores its input in order, so a binary search
+   * is enough. A new input and a repeated batch each need only one lookup.
+   */
+  private async countKnown(events: readonly RawEntry[]): Promise<number> {
+    let low = 0;
+    let high = events.length;
+    let at = this.searchFrom === null ? 0 : high - 1;
+    while (low < high) {
+      if (await this.isKnown(events[at] as RawEntry)) low = at + 1;
+      else high = at;
+      at = Math.floor((low + high) / 2);
+    }
+    return low;
+  }
+
+  /** Looks the event up by its id, and moves `searchFrom` if the log has it. */
+  private async isKnown({ id }: RawEntry): Promise<boolean> {
+    const { signal } = this;
+    // This is the first request, so a wrong address fails within the short retry time.
+    this.linearizable ??= !appendsWithoutQuorum(await this.context.log.health({ signal }));
+    const query = new URLSearchParams({ id, linearizable: String(this.linearizable) });
+    try {
+      const [entry] = await this.log.call<readonly Entry[]>('GET', `/messages?${query}`, undefined, { signal });
+      if (entry !== undefined) this.searchFrom = entry.seq + 1;
+      return entry !== undefined;
+    } catch (error) {
+      // A grant reads the streams that it writes. So this id belongs to another stream, and the append will
+      // report the conflict.
+      if (isRefusal(error, 'not-permitted')) return false;
+      if (!isRefusal(error, 'trimmed')) throw error;
+      // The read from seq 1 finds out where the retained entries begin.
+      this.searchFrom ??= 1;
+      return true;
+    }
+  }
+
+  /**
+   * Returns a rival of any of the events, or null if none is found.
+   * @param selection narrows the search to what the token may read
+   */
+  private async rivalOf(events: readonly RawEntry[], from: number, selection: ReadOptions = {}): Promise<Entry | null> {
+    const { paths, fixed, idPrefix } = this.mapping;
+    // A stream that is fixed for all events seeds the hashes, so a rival is in the same stream.
+    const stream = paths.stream === undefined ? fixed.stream : undefined;
+    const mode = this.linearizable ? {} : { committed: false };
+    let count = 0;
+    try {
+      for await (const entry of this.log.read({ ...selection, ...mode, stream, from, signal: this.signal })) {
+        count += 1;
+        if (count % PROGRESS_ENTRIES === 0) this.context.host.progress(`${entryCount(count)} compared with the input`);
+        if (entry.id.length !== idPrefix.length + HASHED_ID_LENGTH || !entry.id.startsWith(idPrefix)) continue;
+        const hash = entry.id.slice(idPrefix.length);
+        if (isErased(entry)) this.isUncertain = true;
+        if (events.some(({ id, previousHash }) => id !== entry.id && hash === hashAfter(previousHash, entry.message)))
+          return entry;
+      }
+      return null;
+    } catch (error) {
+      if (isRefusal(error, 'trimmed') && Number(error.problem.first) > from) {
+        this.isUncertain = true;
+        return this.rivalOf(events, Number(error.problem.first), selection);
+      }
+      if (!isRefusal(error, 'not-permitted') || selection.prefix !== undefined) throw error;
+      return this.rivalWithin(prefixesIn(error.problem.detail), events, from);
+    }
+  }
+
+  private async rivalWithin(
+    prefixes: readonly string[],
+    events: readonly RawEntry[],
+    from: number,
+  ): Promise<Entry | null> {
+    this.isUncertain ||= prefixes.length === 0;
+    for (let at = 0; at < prefixes.length; at += VALUES_MAX) {
+      const rival = await this.rivalOf(events, from, { prefix: prefixes.slice(at, at + VALUES_MAX) });
+      if (rival !== null) return rival;
+    }
+    return null;
+  }
+}
+
+/** With QUORUM_APPEND=false, a master without a majority accepts an import, but confirms no read. */
+function appendsWithoutQuorum({ quorum, readOnly }: Health): boolean {
+  return Object(quorum).ok === false && readOnly === false;
+}
+
+/** Returns the prefixes that the caller's grant may read. A node lists them when it refuses a wider read. */
+function prefixesIn(detail: string = ''): string[] {
+  return JSON.parse(/within (\[.*\])$/.exec(detail)?.[1] ?? '[]') as string[];
+}
