@@ -274,7 +274,7 @@ describe('an odd text', () => {
       () => cluster,
       async () => {
         const entry = { id: 'halves', message: '\ud800 a \udc00 b \udfff\ud800' };
-        const request = { method: 'POST', path: '/messages', body: JSON.stringify(entry) };
+        const request = { method: 'POST', path: '/messages?w=2', body: JSON.stringify(entry) };
         const headers = { 'Content-Type': 'application/json' };
         expectProblem(await master.ask({ ...request, headers }), { status: 400, type: 'invalid-request' });
         const { seq } = (await master.ask({ ...request, headers: { ...headers, 'Rlog-Import': 'true' } })).json();
