@@ -40,6 +40,10 @@ export function eraseSteps(
     [`Set LOG_ID=${log} on every node, also on absent ones.`],
     startStep,
     [`Restart any readers of ${names.committedStream} at the offset "first": their saved offsets are invalid.`],
+    [
+      'Append an event to each erased stream that tells your read models to forget its data.',
+      'See "Read models and snapshots" in docs/operations/erasure.md.',
+    ],
     ['Check the log, and back it up:', 'rlog verify', `rlog backup ${logName}-${log}.backup`],
     ['Delete the old data folders and every earlier backup: they still hold the entries.'],
   ]);
