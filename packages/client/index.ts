@@ -20,6 +20,7 @@ export type { BulkLine, CheckLine } from './append/check-lines';
 export type { AppendOptions, BulkOptions, EachReceipt, EntryFields, NewEntry } from './append/pending-append';
 export type { EachOptions, Writer, WriterOptions } from './append/writer';
 export { type ClientOptions, type EventsOptions, RlogClient, type WaitOptions } from './client';
+export type { Conflict } from './consume/conflicts';
 export type { ConsumeArguments, ConsumeOptions, Consumer } from './consume/consumer';
 export type { Handler, HandlerOutput, RetryOptions } from './consume/handling';
 export type { Input } from './consume/input';

@@ -9,10 +9,10 @@
  * found. With `retry.park`, a batch is also halved if the handler throws. The input at fault is then
  * *parked*: what `park` returns is committed in place of its output, and the consumer continues.
  *
- * After a version conflict the handler runs again (conflicts.ts). With `park`, or if a batch has several
- * permanent conflicts, it then gets each step of the batch separately. Halving would need fewer commits, but
- * would repeat the handler's outside effects at every level. Under `concurrency` the outputs are cached, so
- * the batch is halved without repeating a call.
+ * After a version conflict the handler runs again (conflicts.ts). If another run on the whole batch is
+ * unlikely to help (`mustDivide`), it gets each step separately. Halving would need fewer commits, but would
+ * repeat the handler's outside effects at every level. Under `concurrency` the outputs are cached, so the
+ * batch is halved without repeating a call.
  */
 import type { Entry } from '../answers';
 import { randomName } from '../append/appender';
@@ -200,9 +200,6 @@ export class Handling {
     const { entries, steps, isDivisible, last } = batch;
     const { name, retry, attempts = ATTEMPTS } = this.options;
     const canPark = retry?.park !== undefined;
-    // The outputs of concurrent calls can conflict with each other, and then succeed only in separate
-    // commits. With `park`, dividing the batch finds the entry whose output conflicts.
-    const dividesAtConflict = isDivisible && (canPark || this.calls !== null);
     const { batchRefusal } = this;
     if (batchRefusal?.endsWith(last)) this.batchRefusal = null;
     const refusals = batchRefusal?.refusalsOf(last) ?? [];
@@ -214,17 +211,11 @@ export class Handling {
     };
     let failure: unknown;
     try {
-      return await this.commit(batch, {
-        produce,
-        attempts: dividesAtConflict ? 1 : attempts,
-        refusals,
-        sequel: RERUNS,
-      });
+      return await this.commit(batch, { produce, attempts, refusals, sequel: RERUNS });
     } catch (error) {
       if (!(error instanceof Unfit)) throw error;
       failure = error.cause;
-      const divides = dividesAtConflict || (isDivisible && areSeveral(refusals));
-      if (!canPark && !divides && failure instanceof ConflictError) throw failure;
+      if (!canPark && !this.mustDivide(batch, refusals) && failure instanceof ConflictError) throw failure;
       const refusal = refusals.find(({ conflict }) => conflict === failure);
       if (isDivisible && refusal !== undefined && this.calls === null) {
         this.batchRefusal = new BatchRefusal(refusal, steps);
@@ -267,10 +258,21 @@ export class Handling {
       if (refusal === null) return 'saved';
       const isLast = attempt >= attempts || isFinal(refusal, refusals);
       refusals.push(refusal);
-      if (isLast || (batch.isDivisible && areSeveral(refusals))) throw new Unfit(refusal.conflict);
+      if (isLast || this.mustDivide(batch, refusals)) throw new Unfit(refusal.conflict);
       this.warnings.report({ entries: batch.entries, error: refusal.conflict, sequel });
       await backOff(attempt, failed);
     }
+  }
+
+  /** Returns whether the batch has to be divided after these refusals, instead of running again as a whole. */
+  private mustDivide({ isDivisible }: Batch, refusals: readonly Refusal[]): boolean {
+    if (!isDivisible) return false;
+    // The outputs of concurrent calls can conflict with each other, and then succeed only in separate commits.
+    if (this.calls !== null || areSeveral(refusals)) return true;
+    // `park` needs the step at fault. But a single conflict with another writer is usually gone in the next
+    // run, which saves a commit for each step.
+    const persists = refusals.length > 1 || refusals.some(({ isPermanent }) => isPermanent);
+    return persists && this.options.retry?.park !== undefined;
   }
 
   /**

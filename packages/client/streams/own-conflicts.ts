@@ -1,5 +1,5 @@
 /**
- * Detects a conflict that no retry can resolve, so that an update or a consumer does not use up its attempts.
+ * Detects a conflict that no retry can resolve, so that an update does not use up its attempts.
  *
  * A callback may claim a stream with `expectedVersion: 0`, for example to reserve a unique name. The callback
  * may have read that 0 from a stale node. After a conflict, the client therefore waits until its reads show

@@ -202,6 +202,18 @@ describe('in a batch', () => {
     expect([await finished(), await stored('s')]).toEqual([calls, 'a b A B']);
   });
 
+  it('one conflict with another writer costs one more commit, also with park', async () => {
+    await fill('p:a q:b r:c');
+    await moveOn('total');
+    const { finished } = consuming({ retry }, async ({ message }, conflict) => {
+      if (message !== 'b') return [];
+      const expectedVersion = await versionOf('total');
+      if (conflict === undefined) await moveOn('total');
+      return [{ stream: 'total', expectedVersion, message }];
+    });
+    expect([await finished(), await stored('total')]).toEqual(['abc abc!', 'moved moved b']);
+  });
+
   it('a stop ends the separate calls, and the next start continues there', async () => {
     await fill('s:a p:b q:c');
     await moveOn('s');
