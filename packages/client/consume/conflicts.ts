@@ -10,7 +10,8 @@
  */
 import type { Entry } from '../answers';
 import type { BulkLine } from '../append/check-lines';
-import { ConflictError, TimeoutError } from '../errors';
+import { ConflictError } from '../errors';
+import { becomesReadable } from '../streams/own-conflicts';
 import type { StreamLog } from '../streams/stream-log';
 import type { Step } from './steps';
 
@@ -29,9 +30,6 @@ export interface Refusal {
   /** The refused version can never become right, and the handler's reads now show why. */
   readonly isPermanent: boolean;
 }
-
-/** A failover may have dropped the conflicting entry, so the wait for that entry needs a limit. */
-const ENTRY_WAIT_MS_MAX = 1_000;
 
 /**
  * Describes the refusal of `output`, which the handler has returned for `entries`. Returns null if the
@@ -52,7 +50,7 @@ export async function refusalOf(
     conflict,
     linesAhead: countLines(output.slice(0, at), conflict),
     // The handler may have read the version from a stale node. Its rerun must not read that version again.
-    isPermanent: isFixedVersion && (await becomesReadable(log, conflict, signal)),
+    isPermanent: isFixedVersion && (await becomesReadable(log, conflict, { signal })),
   };
 }
 
@@ -120,15 +118,4 @@ function hasExpectedEntry(entries: readonly Entry[], conflict: Conflict): boolea
 
 function countLines(lines: readonly BulkLine[], conflict: Conflict): number {
   return lines.filter(({ stream }) => stream === conflict.stream).length;
-}
-
-/** Waits until the client's reads show the conflicting entry. Returns false if they do not in time. */
-async function becomesReadable(log: StreamLog, { stream, seq }: Conflict, signal: AbortSignal): Promise<boolean> {
-  try {
-    await log.streamInfo(stream, { minSeq: seq, linearizable: false, signal, timeoutMs: ENTRY_WAIT_MS_MAX });
-    return true;
-  } catch (error) {
-    if (error instanceof TimeoutError) return false;
-    throw error;
-  }
 }

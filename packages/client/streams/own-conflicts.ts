@@ -28,21 +28,11 @@ export class OwnConflicts {
    * Remembers the conflict if its line expected version 0, after waiting until a node shows the conflicting
    * entry.
    */
-  async record(error: ConflictError, lines: readonly BulkLine[], { signal, timeoutMs }: CallOptions): Promise<void> {
-    const { stream, seq: minSeq } = error;
+  async record(error: ConflictError, lines: readonly BulkLine[], call: CallOptions): Promise<void> {
     this.last = null;
     if (lines[(error.line ?? 0) - 1]?.expectedVersion !== 0) return;
-    try {
-      await this.log.streamInfo(stream, {
-        minSeq,
-        linearizable: false,
-        signal,
-        timeoutMs: Math.min(timeoutMs ?? CONFLICT_WAIT_MS_MAX, CONFLICT_WAIT_MS_MAX),
-      });
-      this.last = { error, conditions: conditionsOn(stream, lines) };
-    } catch (failure) {
-      if (!(failure instanceof TimeoutError)) throw failure;
-    }
+    if (await becomesReadable(this.log, error, call))
+      this.last = { error, conditions: conditionsOn(error.stream, lines) };
   }
 
   /**
@@ -52,6 +42,22 @@ export class OwnConflicts {
   repeatedBy(lines: readonly BulkLine[]): ConflictError | null {
     const { last } = this;
     return last !== null && conditionsOn(last.error.stream, lines) === last.conditions ? last.error : null;
+  }
+}
+
+/** Waits until the client's reads show the conflicting entry. Returns false if they do not in time. */
+export async function becomesReadable(
+  log: StreamLog,
+  { stream, seq: minSeq }: ConflictError,
+  { signal, timeoutMs = CONFLICT_WAIT_MS_MAX }: CallOptions,
+): Promise<boolean> {
+  try {
+    const limit = Math.min(timeoutMs, CONFLICT_WAIT_MS_MAX);
+    await log.streamInfo(stream, { minSeq, linearizable: false, signal, timeoutMs: limit });
+    return true;
+  } catch (error) {
+    if (error instanceof TimeoutError) return false;
+    throw error;
   }
 }
 
