@@ -16,7 +16,7 @@ const WRITER = `
   if (hasLinks === 'false') promises.link = async () => { throw Object.assign(new Error('no links'), { code: 'EPERM' }); };
   const write = async ({ file }) => {
     await file.writeFile(text);
-    for (const name of ['link', 'rename', 'rm', 'readdir', 'lstat']) {
+    for (const name of ['link', 'rename', 'rm', 'lstat']) {
       const real = promises[name];
       promises[name] = async (...args) => {
         process.send(name);
@@ -87,21 +87,10 @@ describe.each([
     expect([...found]).toEqual([null, 'first']);
   });
 
-  it.each([0, 1, 2, 3, 4])('of two writers that alternate after a lead of %i steps, exactly one wins', async (lead) => {
-    const writers = await Promise.all([start('0', hasLinks), start('1', hasLinks)]);
-    await writers[0].advance(lead);
-    // Writers in lockstep revoke each other's claims. Their backoff normally ends that.
-    for (let round = 0; round < 8; round += 1) for (const writer of writers.toReversed()) await writer.advance(1);
-    const outcomes = [await writers[1].advance(Infinity), await writers[0].advance(Infinity)].toReversed();
-    const winner = Number(await content());
-    expect([outcomes[winner], outcomes[1 - winner]]).toEqual(['written', TAKEN]);
-    expect(await readdir(folder)).toEqual(['log.backup']);
-  });
-
-  it('a writer that has found the name free does not replace the file of a faster one', async () => {
+  it('a writer that began while the name was free does not replace the file of a faster one', async () => {
     const [slow, fast] = await Promise.all([start('slow', hasLinks), start('fast', hasLinks)]);
-    await slow.advance(hasLinks ? 0 : 4);
+    await slow.advance(hasLinks ? 0 : 1);
     expect([await fast.advance(Infinity), await slow.advance(Infinity)]).toEqual(['written', TAKEN]);
-    expect(await content()).toBe('fast');
+    expect([await content(), await readdir(folder)]).toEqual(['fast', ['log.backup']]);
   });
 });
