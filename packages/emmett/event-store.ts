@@ -32,7 +32,8 @@ import {
 } from '@event-driven-io/emmett';
 import { copyOf } from '#client/errors';
 import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient, RlogError, StreamInfo } from '#client/index';
-import { checked } from '#client/options';
+import { foldName } from '#client/names';
+import { argumentError, checked } from '#client/options';
 import { withoutAdvice } from '#client/read/consistency';
 import { type InvalidValueError, undecodable } from '#client/values/invalid-value';
 import { parseStored } from '#client/values/value-codec';
@@ -130,8 +131,10 @@ class Store implements RlogEventStore {
   async appendToStream<Written extends Event, Stored extends Event = Written>(
     stream: string,
     events: Written[],
-    { expectedStreamVersion: expected, schema }: AppendToStreamOptions<bigint, Written, Stored> = {},
+    options: AppendToStreamOptions<bigint, Written, Stored> = {},
   ): Promise<AppendToStreamResultWithGlobalPosition> {
+    checkConditionName(options);
+    const { expectedStreamVersion: expected, schema } = options;
     const { client, timeoutMs } = this;
     const expectedVersion = versionIn(expected);
     const lines = events.map((event, at) => ({
@@ -256,6 +259,18 @@ function eventUnlessErased<Stored extends Event>(entry: Entry): ReadEvent<Stored
     if (invalid.reason !== 'erased') throw error;
     const remedy = 'get the entries from client.read({ stream }), and pass those that are not erased to toEmmettEvent';
     throw copyOf(invalid, `${invalid.message}. The store cannot skip it: ${remedy}`);
+  }
+}
+
+/**
+ * Emmett's command handlers pass their own options on to the store, so unknown options must be allowed.
+ * @throws TypeError if an option looks like `expectedStreamVersion`, which would leave the append unguarded
+ */
+function checkConditionName(options: object): void {
+  for (const [name, value] of Object.entries(options)) {
+    const isCondition = /^expect(?:ed)?(?:stream)?(?:version|revision|seq)$/.test(foldName(name));
+    if (isCondition && name !== 'expectedStreamVersion' && (value ?? null) !== null)
+      throw argumentError(`appendToStream has no option ${name}; its condition is expectedStreamVersion`);
   }
 }
 

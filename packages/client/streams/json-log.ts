@@ -3,6 +3,7 @@
  * appends and reads JSON values. In the log, `message` stays a string.
  */
 import type { BulkReceipt, Entry, Receipt } from '../answers';
+import { copyOfOptions } from '../append/arguments';
 import type { CheckLine } from '../append/check-lines';
 import type { AppendOptions, BulkOptions, NewEntry } from '../append/pending-append';
 import type { ConsumeArguments, ConsumeOptions, Consumer } from '../consume/consumer';
@@ -94,7 +95,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     const lines = this.codec.encode([{ value, type: options.type, headers: options.headers }]);
     return this.parts.order.run(lines, options, ([line], timed) => {
       const { message, headers } = line as NewEntry;
-      return this.client.append(message, { ...timed, headers });
+      return this.client.append(message, { ...copyOfOptions(timed), headers });
     });
   }
 

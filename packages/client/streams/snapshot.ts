@@ -4,6 +4,7 @@
  */
 import { parseToken } from '../append/holds';
 import { RefusedError } from '../errors';
+import { argumentError } from '../options';
 import { withoutInput } from '../read/tail';
 import { hasPrivateFields, tagOf } from '../values/json-text';
 
@@ -48,7 +49,7 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
   if (tagOf(start) !== 'Object') throw new TypeError('start must be an object: { [stream]: { state, version } }');
   const snapshots = new Map<string, Snapshot<State>>();
   for (const [stream, snapshot] of Object.entries(start)) {
-    if (!streams.includes(stream)) throw new TypeError(`start names "${stream}", which is not one of streams`);
+    if (!streams.includes(stream)) throw argumentError(`start names "${stream}", which is not one of streams`);
     if (snapshot === undefined || snapshot === null) continue;
     const { state, version, token: given = null } = snapshot;
     // A subscription's token also names its input, which a snapshot does not need.

@@ -2,6 +2,7 @@
  * Keeps the appends of a client's views, `json()` and `events()`, in the order of their calls. An async
  * schema delays the append that it checks, and a later append would otherwise overtake it.
  */
+import { copyOfOptions } from '../append/arguments';
 import type { CallOptions } from '../transport/call';
 import { type Awaitable, isThenable } from './awaitable';
 
@@ -23,7 +24,7 @@ export class CallOrder {
   ): Promise<Result> {
     const before = this.last;
     if (before === null && !isThenable(lines)) return send(lines, given);
-    const options = { ...given };
+    const options = copyOfOptions(given);
     const calledAt = performance.now();
     const ready = Promise.all([lines, before]);
     const sent = this.wait(ready, options).then(async () => {

@@ -1,4 +1,5 @@
 /** Turns a schema, or a schema for each type of event, into one function that parses a value. */
+import { argumentError } from '../options';
 import { type Awaitable, isThenable } from './awaitable';
 
 /**
@@ -93,7 +94,7 @@ export function eventParserOf(schemas: Readonly<Record<string, Schema>>): Parse 
   const parserFor = (type: string | undefined): Parse => {
     const parse = parsers.get(type);
     if (parse !== undefined) return parse;
-    throw new TypeError(`the type ${JSON.stringify(type)} is not one of ${[...parsers.keys()].join(', ')}`);
+    throw argumentError(`the type ${JSON.stringify(type)} is not one of ${[...parsers.keys()].join(', ')}`);
   };
   const parse: Parse = (value, type) => parserFor(type)(value, type);
   return Object.assign(parse, { checkType: parserFor });

@@ -1,5 +1,6 @@
 /** A condition is honoured or refused, whatever its spelling, place and transport. */
 import { RlogClient } from '#client/client';
+import { getRlogEventStore } from '#emmett/event-store';
 import { appendHeadersOf, readAppend } from '#master/broker/appends/message';
 import { wholeMasterForEachTest } from '#tests/support/http/whole-master';
 
@@ -139,6 +140,7 @@ describe('over HTTP', () => {
         log.appendMany([ENTRY], { [name]: 7 }),
         log.appendMany([ENTRY], { expectedVersion: 7 }),
         log.json().append(1, given),
+        getRlogEventStore(log).appendToStream('s', [{ type: 't', data: {} }], given),
         log.events().appendMany([{ type: 't', value: 1, ...given }]),
         log.update({ ...update, decide: () => [{ message: 'm', ...given }] }),
         log.update({ ...update, decide: () => [ENTRY], [name]: 7 }),
@@ -156,6 +158,9 @@ describe('over HTTP', () => {
     }
     const log = new RlogClient({ urls: [service().url] });
     await expect(log.appendMany(['m'], new Guarded())).rejects.toMatchObject({ kind: 'wrong-expected-seq' });
+    await expect(log.json().append(1, new Guarded())).rejects.toMatchObject({ kind: 'wrong-expected-seq' });
+    const delayed = log.json(async (value) => value).appendMany([{ value: 1 }], new Guarded());
+    await expect(delayed).rejects.toMatchObject({ kind: 'wrong-expected-seq' });
     const line = Object.assign(new Guarded(), ENTRY);
     await expect(log.writer().appendEach([line])).rejects.toMatchObject({ kind: 'wrong-expected-seq' });
   });
