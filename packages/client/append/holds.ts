@@ -14,13 +14,15 @@ export interface ParsedToken {
   readonly epoch: number;
   /** The reign that wrote the entry, and the identity of its log. */
   readonly origin: string;
+  /** The identity of the log, which includes its branch. */
+  readonly log: string;
 }
 
 /**
  * Matches `SEQ-EPOCH.COMMIT.REIGN.LOG`, in which the epoch and the commit are in base 36. It captures the
- * seq, the epoch and the origin, `REIGN.LOG`.
+ * seq, the epoch, the origin, `REIGN.LOG`, and the log.
  */
-const TOKEN = /^([0-9]+)-([0-9a-z]+)\.[0-9a-z]+\.([\w~]*\.[\w~]*)$/;
+const TOKEN = /^([0-9]+)-([0-9a-z]+)\.[0-9a-z]+\.([\w~]*\.([\w~]*))$/;
 /** The maximum number of tokens that a master accepts in one request. */
 const TOKENS_MAX = 64;
 /** Once the header is longer than this, it takes no token of a further reign. Proxies accept 8 KiB. */
@@ -28,8 +30,8 @@ const LENGTH_MAX = 4_000;
 
 /** Parses a resume token. Returns null if the text is not a token. */
 export function parseToken(text: string): ParsedToken | null {
-  const [, seq, epoch = '', origin] = TOKEN.exec(text) ?? [];
-  return origin === undefined ? null : { text, seq: Number(seq), epoch: Number.parseInt(epoch, 36), origin };
+  const [, seq, epoch = '', origin, log = ''] = TOKEN.exec(text) ?? [];
+  return origin === undefined ? null : { text, seq: Number(seq), epoch: Number.parseInt(epoch, 36), origin, log };
 }
 
 /**

@@ -106,3 +106,22 @@ it.each(['append', 'appendMany', 'appendEach'])('a writer stops at a replaced lo
   await expect(writer.append('c', { stream: method })).rejects.toMatchObject({ kind: 'predecessor-lost' });
   expect(await stored(method)).toEqual([]);
 });
+
+it('a writer names the log of its newest receipt, also if that receipt has an earlier epoch', async () => {
+  const answers = [
+    { token: '1-1.1.aa.old', seq: 1, epoch: 1 },
+    { token: '9-5.9.cc.new', seq: 2, epoch: 3 },
+    { token: '9-5.9.cc.new', seq: 9, epoch: 5 },
+  ];
+  const restored = async (_, init) => {
+    requests.push(init.headers);
+    const { token, ...position } = answers.shift();
+    const receipt = { status: 200, ...position, id: JSON.parse(init.body).id, acks: [] };
+    return new Response(`${JSON.stringify(receipt)}\n`, {
+      headers: { 'Content-Type': 'application/x-ndjson', 'Rlog-Token': token },
+    });
+  };
+  const writer = new RlogClient({ urls: ['http://log'], fetch: restored }).writer();
+  for (const message of ['a', 'b', 'c']) await writer.append(message);
+  expect(requests.map((headers) => headers['Rlog-Holds'])).toEqual([undefined, '1-1.1.aa.old', '0-5.9.cc.new']);
+});
