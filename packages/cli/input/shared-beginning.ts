@@ -165,7 +165,8 @@ export class SharedBeginning {
 
 /** With QUORUM_APPEND=false, a master without a majority accepts an import, but confirms no read. */
 function appendsWithoutQuorum({ quorum, readOnly }: Health): boolean {
-  return Object(quorum).ok === false && readOnly === false;
+  const { alive, required } = Object(quorum);
+  return alive < required && readOnly === false;
 }
 
 /** Returns the prefixes that the caller's grant may read. A node lists them when it refuses a wider read. */

@@ -1,7 +1,7 @@
 /** `rlog import --raw` of files that begin alike, and with a field option that misses. */
 import { Readable } from 'node:stream';
 import { writeGrants } from '#tests/support/grants';
-import { follow, imported, log, messages, ndjson, refusal, replaceMaster, rlog, stored } from './importing';
+import { follow, imported, log, master, messages, ndjson, refusal, replaceMaster, rlog, stored } from './importing';
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
 
@@ -62,6 +62,15 @@ it.each(['--raw', '--raw --stream day'])('with %s, says so once a trim has remov
   await rlog(['trim', '3', '--yes']);
   const complaints = expect.stringMatching(/cannot tell.*--id-prefix/);
   expect(await imported(file('ax'), options)).toMatchObject({ code: 0, complaints });
+});
+
+it('needs no confirmed read where the master appends without a quorum', async () => {
+  const health = master.node.health();
+  jest.spyOn(master.node, 'health').mockReturnValue({ ...health, quorum: { required: 2, alive: 1, ok: true } });
+  const confirmRead = jest.spyOn(master.node, 'confirmRead');
+  expect(await imported(file('ab'), '--raw')).toMatchObject({ code: 0 });
+  expect(await imported(file('ac'), '--raw')).toMatchObject(OTHER_FILE);
+  expect(confirmRead).not.toHaveBeenCalled();
 });
 
 it('searches the streams of a restricted grant', async () => {
