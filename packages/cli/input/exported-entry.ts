@@ -6,7 +6,7 @@ import { withFirstTime } from './first-time';
 import { InputError, type Remedy } from './input-error';
 import { kindOf, quoted } from './json-members';
 import type { Line } from './lines';
-import { duplicateIn, type Fields, isCondition, isOrdinal, partialStampIn, unknownIn } from './lost-members';
+import { duplicateIn, type Fields, isCondition, isOrdinal, logTimeIn, partialStampIn, unknownIn } from './lost-members';
 import type { InputEntry } from './produce';
 import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
@@ -61,6 +61,7 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   const duplicate = duplicateIn(text, fields);
   // jq and data frames write null for an absent field.
   for (const name in fields) if (fields[name] === null) fields[name] = undefined;
+  fields.ts = logTimeIn(fields);
   const unknown = unknownIn(fields);
   const { position } = fields;
   // The exported position is hidden from `faultsOf`, because its value is not imported.

@@ -5,6 +5,7 @@
  * The members that a log adds to an entry or a receipt, such as `seq` and `ts`, do not count as lost. Other
  * systems use the same names for real data, so the value must also look like one that a log has written.
  */
+import { isoTimeOf } from '#process/iso-time';
 import { NEW_ENTRY_FIELDS } from '#protocol/entry';
 import { foldName } from '#protocol/names';
 import { type Member, membersOf } from './json-members';
@@ -45,6 +46,16 @@ const STAMP = ['seq', 'epoch', 'ts'];
 
 export function isOrdinal(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) > 0;
+}
+
+/**
+ * Returns the object's `ts` in the form in which a log writes it. A database or a data frame may have given an
+ * exported time another form or zone. Any other value is returned unchanged.
+ */
+export function logTimeIn({ seq, epoch, ts }: Fields): unknown {
+  if (typeof ts !== 'string' || LOG_TIME.test(ts) || !isOrdinal(seq) || !isOrdinal(epoch)) return ts;
+  const time = isoTimeOf(ts, { roundsDown: true });
+  return time !== null && 'ms' in time ? new Date(time.ms).toJSON() : ts;
 }
 
 /** Returns whether the name is that of a condition on an append, in any spelling. */

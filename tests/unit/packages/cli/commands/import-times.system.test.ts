@@ -26,6 +26,12 @@ it('keeps the first time through two copies, also of atomic appends, erased entr
   expect((await stored()).map(({ headers }) => headers)).toEqual(expected);
 });
 
+it('reads a time that a database has rewritten, but guesses no zone', async () => {
+  const forms = ['2026-01-02 03:04:05.678Z', '2026-01-02T03:04:05.678+0000', '2026-01-02T08:34:05.678+05:30'];
+  const { code, complaints } = await imported(exported(...[...forms, '2026-01-02T03:04:05'].map((ts) => ({ ts }))));
+  expect([code, complaints, await times()]).toEqual([1, expect.stringMatching(/line 4 .*"ts"/), [TS, TS, TS]]);
+});
+
 it('recognises the entries of an earlier import that kept no time', async () => {
   await log.appendMany([0, 1].map((at) => ({ id: `e${at}`, message: 'm' })));
   const { out } = await imported(exported({ part: [1, 2] }, { part: [2, 2] }, {}), '--json');
