@@ -15,6 +15,7 @@ import { defineCommand, defineLocal, numberField } from '../command-line/command
 import { SEPARATOR, streamsField } from '../command-line/entry-options';
 import { untilField } from '../command-line/time-option';
 import { explained } from '../io/explained';
+import { changing } from '../io/interrupt';
 import { EXIT, WrongUse } from '../io/outcome';
 import { sizeOf } from '../io/output';
 import { isStandardOutput } from '../io/sink';
@@ -128,10 +129,12 @@ Examples:
     checkReadOnce([...paths, list ?? '']);
     // This module loads the store and its logger, so it is loaded only when the command runs.
     const { restore } = require('../backup/restore') as typeof import('../backup/restore');
-    const restored = await explained(
-      directory,
-      withAllSeekable(paths, host, (files) =>
-        restore({ files, directory, node, logName: name, until, sameLog, list, streams }, host),
+    const restored = await changing(host, `${directory} may hold an unfinished restore. Run the command again.`, () =>
+      explained(
+        directory,
+        withAllSeekable(paths, host, (files) =>
+          restore({ files, directory, node, logName: name, until, sameLog, list, streams }, host),
+        ),
       ),
     );
     // `omitted` counts the entries that were left out so as not to split an atomic append. `deviations` holds

@@ -1,7 +1,7 @@
 /**
  * Writes the file of a backup or export atomically. The data goes to a temporary file in the same folder,
  * which gets the final name once it is complete and synced. The temporary file is removed if the work fails,
- * or if SIGINT, SIGTERM or SIGHUP ends the process.
+ * or if a signal that signals.ts lists ends the process.
  */
 import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, readlink, realpath, stat } from 'node:fs/promises';

@@ -4,25 +4,25 @@ import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FileError } from '#process/file-error';
+import { ENDING_SIGNALS } from './signals';
 
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const RM_OPTIONS = { force: true, recursive: true };
 
 /**
- * Runs `work`, and then removes the file or folder at `path`. A signal in `SIGNALS` removes it at once, and
- * is then raised again to end the process.
+ * Runs `work`, and then removes the file or folder at `path`. A signal that ends the process removes it at
+ * once, and is then raised again.
  */
 export async function removedAfter<Result>(path: string, work: () => Promise<Result>): Promise<Result> {
   const exit = (signal: NodeJS.Signals): void => {
     rmSync(path, RM_OPTIONS);
     process.kill(process.pid, signal);
   };
-  for (const signal of SIGNALS) process.once(signal, exit);
+  for (const signal of ENDING_SIGNALS) process.once(signal, exit);
   try {
     return await work();
   } finally {
     await rm(path, RM_OPTIONS);
-    for (const signal of SIGNALS) process.off(signal, exit);
+    for (const signal of ENDING_SIGNALS) process.off(signal, exit);
   }
 }
 
