@@ -8,9 +8,10 @@
  * that cannot hold. The master checks the limits before the condition, and stores nothing.
  */
 import { RefusedError, RlogError } from '#client/errors';
-import { contentLength, contentOf, hasPosition, parseGeneratedId } from '#protocol/entry';
+import { contentBytes } from '#http/body/content-bytes';
+import { contentLength, hasPosition } from '#protocol/entry';
 import { HEADERS_BYTES_MAX, HEADERS_MAX, headersFault } from '#protocol/stream';
-import { WRITER_HEADER, WRITER_LENGTH_MAX, withoutWriter } from '#protocol/writer';
+import { WRITER_HEADER, WRITER_LENGTH_MAX } from '#protocol/writer';
 import type { Context } from '../command-line/command';
 import { type Batches, listed } from './batches';
 import { type InputEntry, type InputUnit, withoutLine } from './produce';
@@ -31,7 +32,7 @@ export function withFirstTime(headers: InputEntry['headers'], ts: string | undef
 export class FirstTimes {
   /** The number of entries that have lost the header. */
   omitted = 0;
-  /** The size of the largest atomic append that has passed a trial, by `contentBytes`. */
+  /** The size of the largest atomic append that has passed a trial, by `unitBytes`. */
   private acceptedBytes = 0;
   private hasReachedLog = false;
 
@@ -55,13 +56,13 @@ export class FirstTimes {
     if (unit.some(isCrowded) && (await this.statusOfTrial(unit)) === 400) unit = this.without(unit, isCrowded);
     if (!this.mayBeTooLarge(unit)) return unit;
     if ((await this.statusOfTrial(unit)) === 413) return this.without(unit, () => true);
-    this.acceptedBytes = contentBytes(unit);
+    this.acceptedBytes = unitBytes(unit);
     return unit;
   }
 
   /** MAX_BODY_BYTES does not limit an imported append of one entry. */
   private mayBeTooLarge(unit: InputUnit): boolean {
-    return unit.length > 1 && unit.some(hasFirstTime) && contentBytes(unit) > this.acceptedBytes;
+    return unit.length > 1 && unit.some(hasFirstTime) && unitBytes(unit) > this.acceptedBytes;
   }
 
   private without([first, ...others]: InputUnit, lacksRoom: (entry: InputEntry) => boolean): InputUnit {
@@ -106,18 +107,8 @@ function isCrowded(entry: InputEntry): boolean {
   return !isRoomy && headersFault({ ...headers, ...LONGEST_WRITER }) !== null;
 }
 
-/**
- * Returns the bytes of an atomic append that count against MAX_BODY_BYTES in an import, as
- * services/master/http/append/body-size.ts counts them.
- */
-function contentBytes(unit: InputUnit): number {
+/** Returns the bytes of an atomic append that count against MAX_BODY_BYTES in an import. */
+function unitBytes(unit: InputUnit): number {
   const exempt = unit.findLast(hasPosition);
-  let bytes = 0;
-  for (const entry of unit) {
-    if (entry === exempt) continue;
-    const id = parseGeneratedId(entry.id ?? '') === null ? entry.id : undefined;
-    const json = JSON.stringify({ id, ...contentOf(entry), headers: withoutWriter(entry.headers) });
-    bytes += Buffer.byteLength(json) - '{"message":}'.length;
-  }
-  return bytes;
+  return unit.reduce((bytes, entry) => (entry === exempt ? bytes : bytes + contentBytes(entry)), 0);
 }

@@ -15,13 +15,14 @@
  * therefore be exported and imported again.
  */
 import type { IncomingMessage } from 'node:http';
+import { contentBytes } from '#http/body/content-bytes';
 import { type RawBody, readRawBody, tooLarge } from '#http/body/raw';
 import { PROBLEM_KINDS } from '#http/problem';
 import { sliceEnd } from '#master/core/admission/slices';
 import type { Sliced } from '#master/requests/scheduler';
-import { contentOf, hasPosition, type NewEntry, parseGeneratedId } from '#protocol/entry';
+import { hasPosition, type NewEntry } from '#protocol/entry';
 import { HEADERS_BYTES_MAX, POSITION_BYTES_MAX } from '#protocol/stream';
-import { WRITER_HEADER, WRITER_LENGTH_MAX, withoutWriter, writerOf } from '#protocol/writer';
+import { WRITER_HEADER, WRITER_LENGTH_MAX } from '#protocol/writer';
 import { BULK_LINES_MAX, type BulkBody } from './bulk-request';
 import { type AppendOptions, boundsOf } from './options';
 import type { RequestHead } from './request-head';
@@ -36,8 +37,6 @@ const WRITER_BYTES_MAX = `"headers":{"${WRITER_HEADER}":""},`.length + WRITER_LE
 const ESCAPED_BYTES_MAX = 6;
 /** An upper bound on the bytes of a line apart from its message. */
 const FIELDS_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
-/** The bytes that a client saves by sending a line as a bare string. They do not count as content. */
-const OBJECT_BYTES = '{"message":}'.length;
 
 /** Reads an NDJSON body, with an allowance for the exemption that may apply to it. */
 export async function readLines(
@@ -98,14 +97,4 @@ export function* hasMoreContent(entries: readonly NewEntry[], bytesMax: number):
  */
 export function hasSeveralLines(body: Buffer): boolean {
   return body.subarray(0, -1).includes('\n');
-}
-
-/**
- * Returns the size of an entry's content: its JSON without a generated id, a condition or the writer's
- * header.
- */
-function contentBytes(entry: NewEntry): number {
-  const id = entry.id === null || parseGeneratedId(entry.id) !== null ? undefined : entry.id;
-  const headers = writerOf(entry) === undefined ? entry.headers : withoutWriter(entry.headers);
-  return Buffer.byteLength(JSON.stringify({ id, ...contentOf(entry), headers })) - OBJECT_BYTES;
 }
