@@ -52,7 +52,7 @@ async function headOf(path: string): Promise<Buffer> {
 async function replace(path: string, content: Buffer): Promise<void> {
   const part = `${path}.${randomBytes(4).toString('hex')}.part`;
   try {
-    await writeFile(part, content, { flag: 'wx' });
+    await writeFile(part, content, { flag: 'wx', flush: true });
     await rename(part, path);
   } finally {
     await rm(part, { force: true });

@@ -68,7 +68,7 @@ export async function writeContexts(environment: Environment, { current, context
   const next = `${file}.${randomUUID()}`;
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   try {
-    await writeFile(next, `${text}\n`, { mode: 0o600 });
+    await writeFile(next, `${text}\n`, { mode: 0o600, flush: true });
     await rename(next, file);
   } finally {
     await rm(next, { force: true });
