@@ -1,4 +1,6 @@
-/** The check of docs/guide.md. It throws at an invalid entry, unless that is erased or listed in SKIP_SEQS. */
+/**
+ * The check of docs/guide.md. It throws at an invalid entry, unless that is erased or listed in SKIP_SEQS.
+ */
 import { InvalidValueError } from 'replicated-log';
 
 const SKIP_SEQS = (process.env.SKIP_SEQS ?? '').split(',').map(Number);

@@ -1,4 +1,6 @@
-/** What the service and the projection share: the connections, the events, and how they fold into an order. */
+/**
+ * What the service and the projection share: the connections, the events, and how they fold into an order.
+ */
 import pg from 'pg';
 import { RlogClient } from 'replicated-log';
 import { checked } from './checked.mjs';

@@ -1,6 +1,6 @@
 /**
- * Compares and shows the names that users give. This is a copy of shared/protocol/names.ts, because the client
- * imports nothing from there. A test keeps the two equal.
+ * Compares and shows the names that users give. This is a copy of shared/protocol/names.ts, because the
+ * client imports nothing from there. A test keeps the two equal.
  */
 
 /** A character that is drawn as nothing or as a blank. U+2800 is the empty Braille pattern. */

@@ -26,7 +26,9 @@ const KNOWN_NAMES: ReadonlyMap<string, Parameter> = new Map([
 
 const IN_QUERY: readonly Parameter[] = ['w', 'timeoutMs', 'expectedSeq', 'atomic'];
 
-/** The conditions of requests other than appends. A read may have `If-None-Match` and the like for its cache. */
+/**
+ * The conditions of requests other than appends. A read may have `If-None-Match` and the like for its cache.
+ */
 const OF_READS: readonly Parameter[] = ['holds', 'log'];
 const OF_OTHER_WRITES: readonly Parameter[] = [...OF_READS, 'order', 'expectedVersion', 'expectedSeq'];
 

@@ -1,7 +1,7 @@
 /**
  * Compares and shows the names that users give: streams, ids, fields, headers and options. A pasted name can
- * hold a character that no terminal shows, and then differs from a name that looks the same. The client, which
- * imports nothing from here, has a copy in packages/client/names.ts.
+ * hold a character that no terminal shows, and then differs from a name that looks the same. The client,
+ * which imports nothing from here, has a copy in packages/client/names.ts.
  */
 
 /** A character that is drawn as nothing or as a blank. U+2800 is the empty Braille pattern. */

@@ -89,7 +89,8 @@ export function isInOutline({ seq, epoch, reign }: Position, outline: LogShape):
 /**
  * Whether this log's entry at `seq` is a copy of the entry that had `epoch` in one of `formerLogs`, or in a
  * log that was restored from it.
- * @param formerLogs the ids of the logs that the position may come from. By default, those are all former logs.
+ * @param formerLogs the ids of the logs that the position may come from. By default, those are all former
+ * logs.
  */
 export function isCopyOf({ seq, epoch = 0 }: Position, outline: LogShape, formerLogs = outline.formerLogs): boolean {
   const epochHere = reignRunAt(outline, seq)?.epoch;

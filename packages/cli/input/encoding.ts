@@ -39,7 +39,10 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
   yield* convert === null ? converterFor(decoderFor(start))(start, true) : convert(Buffer.alloc(0), true);
 }
 
-/** Yields the chunk as UTF-8, in one piece. If the chunk is invalid, it yields the valid lines and then throws. */
+/**
+ * Yields the chunk as UTF-8, in one piece. If the chunk is invalid, it yields the valid lines and then
+ * throws.
+ */
 type Converter = (chunk: Uint8Array, isLast?: boolean) => Iterable<Uint8Array>;
 
 function converterFor(decoder: TextDecoder): Converter {

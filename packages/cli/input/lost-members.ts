@@ -49,8 +49,8 @@ export function isOrdinal(value: unknown): boolean {
 }
 
 /**
- * Returns the object's `ts` in the form in which a log writes it. A database or a data frame may have given an
- * exported time another form or zone. Any other value is returned unchanged.
+ * Returns the object's `ts` in the form in which a log writes it. A database or a data frame may have given
+ * an exported time another form or zone. Any other value is returned unchanged.
  */
 export function logTimeIn({ seq, epoch, ts }: Fields): unknown {
   if (typeof ts !== 'string' || LOG_TIME.test(ts) || !isOrdinal(seq) || !isOrdinal(epoch)) return ts;

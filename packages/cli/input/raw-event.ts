@@ -139,7 +139,9 @@ export class RawEvents {
   }
 }
 
-/** Returns the hash of an input that continues with the event `text`, given the hash of the input before it. */
+/**
+ * Returns the hash of an input that continues with the event `text`, given the hash of the input before it.
+ */
 export function hashAfter(previousHash: string, text: string): string {
   return createHash('sha256').update(previousHash).update(text).digest('base64url').slice(0, HASHED_ID_LENGTH);
 }

@@ -1,7 +1,7 @@
 /**
  * Stops `rlog import --raw` if its input begins like an input that the log has, and then differs from it. An
- * id is a hash of the input up to its event (raw-event.ts), so the log would skip the shared events as repeats,
- * although they belong to another file.
+ * id is a hash of the input up to its event (raw-event.ts), so the log would skip the shared events as
+ * repeats, although they belong to another file.
  *
  *     stored   a ── b ── c
  *     input    a ── b ── d      d is the first new event, and c is its *rival*

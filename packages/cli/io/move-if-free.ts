@@ -6,7 +6,9 @@ import { link, lstat, rm } from 'node:fs/promises';
 import { nullIfMissing } from '#process/system-error';
 import { errorCode, nodeFileSystem } from '#storage/disk/io/file-system';
 
-/** Moves the file `temporary` to `path`. Resolves with false if `path` exists. Rejects with a system error. */
+/**
+ * Moves the file `temporary` to `path`. Resolves with false if `path` exists. Rejects with a system error.
+ */
 export async function moveIfFree(temporary: string, path: string): Promise<boolean> {
   try {
     await link(temporary, path);

@@ -27,7 +27,9 @@ const OTHERS: readonly NodeJS.Signals[] = [
   'SIGSYS',
 ];
 
-/** A signal that has a listener from the start, as with `node --report-on-signal`, does not end the process. */
+/**
+ * A signal that has a listener from the start, as with `node --report-on-signal`, does not end the process.
+ */
 export const ENDING_SIGNALS: readonly NodeJS.Signals[] = [
   ...STOP_REQUESTS,
   ...OTHERS.filter((name) => process.listenerCount(name) === 0),

@@ -518,8 +518,9 @@ export class Appender {
     if (position.seq <= (this.newest?.seq ?? 0)) return;
     this.newest = position;
     // The entry's token is derived from the token of the master's last entry. That fails for a repeated entry
-    // of an earlier epoch, and the previous token then stays. The master takes `newest` for an entry of the log
-    // that the token names. So after a restore or a force, a token with seq 0 at least names the right log.
+    // of an earlier epoch, and the previous token then stays. The master takes `newest` for an entry of the
+    // log that the token names. So after a restore or a force, a token with seq 0 at least names the right
+    // log.
     const isSameLog = masterToken === null || masterToken.log === this.newestToken?.log;
     this.newestToken =
       deriveToken(position, masterToken) ??

@@ -264,10 +264,13 @@ export class Handling {
     }
   }
 
-  /** Returns whether the batch has to be divided after these refusals, instead of running again as a whole. */
+  /**
+   * Returns whether the batch has to be divided after these refusals, instead of running again as a whole.
+   */
   private mustDivide({ isDivisible }: Batch, refusals: readonly Refusal[]): boolean {
     if (!isDivisible) return false;
-    // The outputs of concurrent calls can conflict with each other, and then succeed only in separate commits.
+    // The outputs of concurrent calls can conflict with each other, and then succeed only in separate
+    // commits.
     if (this.calls !== null || areSeveral(refusals)) return true;
     // `park` needs the step at fault. But a single conflict with another writer is usually gone in the next
     // run, which saves a commit for each step.
@@ -298,7 +301,9 @@ export class Handling {
     }
   }
 
-  /** Returns the handler's lines for a batch. `conflict` has refused its previous lines, if there were any. */
+  /**
+   * Returns the handler's lines for a batch. `conflict` has refused its previous lines, if there were any.
+   */
   private outputAfter(conflict: Conflict | undefined, batch: Batch): Promise<Produced> {
     if (this.calls === null) return this.outputFor(batch, this.signals.failed, conflict);
     // Under `concurrency`, only a batch of one step runs again. Lines from `park` are not the handler's.

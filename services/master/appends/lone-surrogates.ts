@@ -34,7 +34,10 @@ function illFormedField({ message, headers }: EntryContent): string | null {
   return null;
 }
 
-/** @param bodyLineOf translates the number of an entry into its line of a bulk append, or is null for a single append */
+/**
+ * @param bodyLineOf translates the number of an entry into its line of a bulk append, or is null for a single
+ * append
+ */
 export function loneSurrogateProblem(
   found: readonly LoneSurrogate[],
   bodyLineOf: ((entryNumber: number) => number) | null,

@@ -45,7 +45,9 @@ export interface Append {
   readonly holds?: readonly ResumeToken[] | undefined;
   /** Conditions on the versions of streams. They cannot be combined with `separate`. */
   readonly checks?: readonly Check[] | undefined;
-  /** The reason to reject the entries if they are new (`AppendParams`). It cannot be combined with `separate`. */
+  /**
+   * The reason to reject the entries if they are new (`AppendParams`). It cannot be combined with `separate`.
+   */
   readonly loneSurrogates?: readonly LoneSurrogate[] | undefined;
   /**
    * If true, the records are not handed to the store yet, so that the appends of one event loop turn share a

@@ -135,8 +135,8 @@ export class Filling implements RecordSink {
   /**
    * Appends the last control records of a new log: its final configuration, if it needs one, and its trim.
    *
-   * @param backupEnd the end of the last backup. The new log reaches that epoch even if the restore has stopped
-   * earlier, so that its own entries lie beyond `formerEpochs` and are not taken for copies.
+   * @param backupEnd the end of the last backup. The new log reaches that epoch even if the restore has
+   * stopped earlier, so that its own entries lie beyond `formerEpochs` and are not taken for copies.
    * @param idsFrom the seq below which the backup's snapshot has no ids, because a trim after the restore
    * point let them expire. The new trim record then declares these ids expired too. Undefined means that no
    * ids are missing.

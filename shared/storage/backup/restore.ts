@@ -133,9 +133,9 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
  *
  * - `restoredAt`: for retention by age, no entry counts as older than this time. An erasure continues the
  *   former log, so it normally keeps that log's value and does not postpone the expiry of the entries.
- * - `formerLogs` and `formerEpochs`: the logs whose resume tokens stay valid in the new log. A log with another
- *   name is a copy beside the original, as in a drill. It inherits no tokens, so that a client which reaches
- *   it by mistake does not continue there.
+ * - `formerLogs` and `formerEpochs`: the logs whose resume tokens stay valid in the new log. A log with
+ *   another name is a copy beside the original, as in a drill. It inherits no tokens, so that a client which
+ *   reaches it by mistake does not continue there.
  */
 async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise<RestorePlan> {
   const former = await startOf(nodeFileSystem, firstBackup);

@@ -6,7 +6,8 @@
  * message then arrives in that queue out of order.
  *
  * By default, an unroutable entry counts as refused until the relay has passed its first entry (history.ts).
- * A new relay declares its exchange, so it would otherwise drop its whole backlog before a queue can be bound.
+ * A new relay declares its exchange, so it would otherwise drop its whole backlog before a queue can be
+ * bound.
  *
  * The publisher outlives the links and consumers that relay.ts creates. After an outage it can therefore
  * continue a batch without repeating the entries that were confirmed.

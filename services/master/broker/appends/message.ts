@@ -7,8 +7,8 @@
  * from the properties `type` and `content_type` (entry-properties.ts).
  *
  * Any other header is ignored, because it belongs to the client's library, a tracer or a shovel. The
- * exception is a name that looks like a misspelling of a known header, or like a condition (unread-headers.ts). That message is rejected, so that the
- * client's intent is not silently ignored.
+ * exception is a name that looks like a misspelling of a known header, or like a condition
+ * (unread-headers.ts). That message is rejected, so that the client's intent is not silently ignored.
  */
 import { isUtf8 } from 'node:buffer';
 import type { Message } from 'amqplib/callback_api';

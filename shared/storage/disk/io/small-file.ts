@@ -94,7 +94,10 @@ export async function readSmallFile(
   );
 }
 
-/** Signals that no space or descriptor was free for the temporary file or its rename. The old file is unchanged. */
+/**
+ * Signals that no space or descriptor was free for the temporary file or its rename. The old file is
+ * unchanged.
+ */
 class OutOfResources extends Error {}
 
 function throwRefusal(cause: unknown): never {

@@ -110,8 +110,8 @@ export class StoreChanges {
   };
 
   /**
-   * Stops the store after a failure of background work, and calls `onDamage` if the cause is damage. Work that
-   * has only lacked space or descriptors is left to its next run.
+   * Stops the store after a failure of background work, and calls `onDamage` if the cause is damage. Work
+   * that has only lacked space or descriptors is left to its next run.
    */
   failInBackground(what: string, cause: unknown): void {
     if (isDamage(cause)) this.parts.onDamage(cause);

@@ -2,9 +2,9 @@
  * Remembers the *stray* runs of an index: files with a run's name that the index does not use. A full disk
  * leaves one if it refuses a removal, or a step after a new run's rename.
  *
- * The next open would take a stray for a run. That is harmless only until the log is truncated, or another run
- * is written: the stray could then answer for replaced records, or displace that run. So the index removes
- * its strays before either change.
+ * The next open would take a stray for a run. That is harmless only until the log is truncated, or another
+ * run is written: the stray could then answer for replaced records, or displace that run. So the index
+ * removes its strays before either change.
  */
 import { join } from 'node:path';
 import type { StoreLocation } from '#storage/disk/format/files';
