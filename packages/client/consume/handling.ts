@@ -27,7 +27,7 @@ import { withWriter } from '../writer-header';
 import { attempted, IS_ENDING } from './attempts';
 import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
-import { areSeveral, BatchRefusal, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
+import { areSeveral, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
 import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { digestOf, isWholeLog } from './input';
@@ -54,8 +54,8 @@ export type Handler<Read = Entry, Line = NewEntry> = (
      */
     readonly signal: AbortSignal;
     /**
-     * The error that has refused the handler's last output, if the handler runs again for that reason. A
-     * batch's output is refused as a whole, so check that `conflict.stream` concerns the entry at hand.
+     * The version conflict because of which the handler runs again. An earlier call has then returned for
+     * these entries. A batch's output is refused as a whole, so the conflict may be that of another entry.
      * Undefined does not prove a first run: a restart repeats entries too.
      */
     readonly conflict?: Conflict | undefined;
@@ -148,10 +148,14 @@ export class Handling {
    * again.
    */
   private readonly parkedSteps = new WeakSet<Step>();
-  /** The conflict of which a step's next call under `concurrency` is told. */
-  private readonly conflicts = new WeakMap<Step, Conflict>();
-  /** The refusal of the batch whose steps are being handled separately, or null. */
-  private batchRefusal: BatchRefusal | null = null;
+  /** The steps for which a call under `concurrency` has returned. Only a conflict leads to another call. */
+  private readonly handledSteps = new WeakSet<Step>();
+  private lastConflict: Conflict | undefined;
+  /**
+   * The refusal of the batch from which a step was separated. An output does not say which entry each line is
+   * for, so every step of that batch is told. The refusal ends only the reruns of a step that repeats it.
+   */
+  private readonly batchRefusals = new WeakMap<Step, Refusal>();
 
   /**
    * @param checkpoint commits an output together with the consumer's position
@@ -200,15 +204,9 @@ export class Handling {
     const { entries, steps, isDivisible, last } = batch;
     const { name, retry, attempts = ATTEMPTS } = this.options;
     const canPark = retry?.park !== undefined;
-    const { batchRefusal } = this;
-    if (batchRefusal?.endsWith(last)) this.batchRefusal = null;
-    const refusals = batchRefusal?.refusalsOf(last) ?? [];
-    const inherited = refusals[0]?.conflict;
-    const produce = async (conflict: Conflict | undefined): Promise<Produced> => {
-      const output = await this.outputAfter(conflict, batch);
-      if (conflict === inherited && typeof output !== 'string') batchRefusal?.recordOutput(output);
-      return output;
-    };
+    const batchRefusal = this.batchRefusals.get(last);
+    const refusals = batchRefusal === undefined ? [] : [batchRefusal];
+    const produce = (conflict: Conflict | undefined): Promise<Produced> => this.outputAfter(conflict, batch);
     let failure: unknown;
     try {
       return await this.commit(batch, { produce, attempts, refusals, sequel: RERUNS });
@@ -218,7 +216,7 @@ export class Handling {
       if (!canPark && !this.mustDivide(batch, refusals) && failure instanceof ConflictError) throw failure;
       const refusal = refusals.find(({ conflict }) => conflict === failure);
       if (isDivisible && refusal !== undefined && this.calls === null) {
-        this.batchRefusal = new BatchRefusal(refusal, steps);
+        for (const step of steps) this.batchRefusals.set(step, refusal);
         this.warnings.report({ entries, error: failure, sequel: `${RERUNS} for each of them` });
         return 'separate';
       }
@@ -306,8 +304,7 @@ export class Handling {
    */
   private outputAfter(conflict: Conflict | undefined, batch: Batch): Promise<Produced> {
     if (this.calls === null) return this.outputFor(batch, this.signals.failed, conflict);
-    // Under `concurrency`, only a batch of one step runs again. Lines from `park` are not the handler's.
-    if (conflict !== undefined && !this.parkedSteps.has(batch.last)) this.conflicts.set(batch.last, conflict);
+    this.lastConflict = conflict ?? this.lastConflict;
     return this.calls.outputFor(batch, conflict !== undefined);
   }
 
@@ -320,7 +317,11 @@ export class Handling {
     const { entries } = step;
     this.parkedSteps.delete(step);
     try {
-      const output = this.outputFor({ entries, isDivisible: false }, aborted, this.conflicts.get(step));
+      const conflict = this.handledSteps.has(step) ? this.lastConflict : undefined;
+      const output = this.outputFor({ entries, isDivisible: false }, aborted, conflict).then((lines) => {
+        this.handledSteps.add(step);
+        return lines;
+      });
       return await output.catch((error: unknown) => {
         if (!(error instanceof Unfit) || retry?.park === undefined) throw error;
         this.parkedSteps.add(step);

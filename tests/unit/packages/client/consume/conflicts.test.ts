@@ -1,4 +1,6 @@
 /** A consumer's output conflicts. Each input is written as `STREAM:MESSAGE`, and all inputs are one batch. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { ConflictError, RlogClient } from '#client/index';
 import { all } from '#tests/support/client/target';
 import { startLoneMaster } from '#tests/support/http/lone-master';
@@ -140,13 +142,14 @@ describe.each([undefined, 2])('with concurrency %s', (concurrency) => {
 
 describe('in a batch', () => {
   it.each([
-    ['one entry', 'p:a q:b s:c r:d', {}, 'abcd a b c! d', 'c'],
+    ['one entry', 'p:a q:b s:c r:d', {}, 'abcd a! b! c! d!', 'c'],
     ['one entry, under concurrency', 'p:a q:b s:c r:d', { concurrency: 1 }, 'a b c d c!', 'c'],
-    ['an atomic append', 'p:a q:b+s:c r:d', {}, 'abcd a bc! d', 'b c'],
+    ['an atomic append', 'p:a q:b+s:c r:d', {}, 'abcd a! bc! d!', 'b c'],
     ['an atomic append, under concurrency', 'p:a q:b+s:c r:d', { concurrency: 1 }, 'a bc d bc!', 'b c'],
-    ['two entries', 's:a p:b t:c q:d', {}, 'abcd a! b c c! d', 'a c'],
-    ['the earlier of two entries of a stream', 'u:a u:b', {}, 'ab a! b', 'a'],
-  ])('the conflict of %s is neither told to the others, nor parks them', async (_, inputs, options, calls, parked) => {
+    ['two entries', 's:a p:b t:c q:d', {}, 'abcd a! b! c! c! d!', 'a c'],
+    ['the earlier of two entries of a stream', 'u:a u:b', {}, 'ab a! b!', 'a'],
+    ['the earlier of two, under concurrency', 'u:a u:b', { concurrency: 1 }, 'a b a! b!', 'a'],
+  ])('the conflict of %s parks no other, and every rerun is told', async (_, inputs, options, calls, parked) => {
     await fill(inputs);
     await Promise.all([moveOn('s'), moveOn('t')]);
     const { finished } = consuming({ retry, ...options }, atOwnVersion);
@@ -167,23 +170,23 @@ describe('in a batch', () => {
     const { finished } = consuming({}, (entry, conflict) =>
       conflict?.stream === entry.stream ? [{ stream: entry.stream, message: 'refund' }] : atOwnVersion(entry),
     );
-    expect(await finished()).toBe('abc abc! a a! b c!');
+    expect(await finished()).toBe('abc abc! a! a! b! c!');
     expect(await Promise.all(['s', 'p', 't'].map(stored))).toEqual(['a moved refund', 'b paid', 'c moved refund']);
   });
 
-  it('a conflict outside the input streams is told until its entry is found', async () => {
+  it('a conflict outside the input streams parks only its own entry', async () => {
     await fill('p:a q:b r:c');
     await moveOn('name-b');
     const { finished } = consuming({ retry }, ({ message }) => [
       { stream: `name-${message}`, expectedVersion: 0, message },
     ]);
-    expect([await finished(), await stored('parked')]).toEqual(['abc a! b! c', 'b']);
+    expect([await finished(), await stored('parked')]).toEqual(['abc a! b! c!', 'b']);
   });
 
   it.each([
-    [{}, 'ab a b!'],
+    [{}, 'ab a! b!'],
     [{ concurrency: 1 }, 'a b b!'],
-  ])('the first of two claims of one name wins, and is told of no conflict: %j', async (options, calls) => {
+  ])('the first of two claims of one name wins: %j', async (options, calls) => {
     await fill('p:a q:b');
     const { finished } = consuming({ retry, ...options }, ({ message }) => [
       { stream: 'name', expectedVersion: 0, message },
@@ -192,7 +195,7 @@ describe('in a batch', () => {
   });
 
   it.each([
-    [{}, 'ab a b!'],
+    [{}, 'ab a! b!'],
     [{ concurrency: 1 }, 'a b b!'],
   ])('two entries that read the version of their one stream both succeed: %j', async (options, calls) => {
     await fill('s:a s:b');
@@ -258,4 +261,40 @@ it("a conflict on the consumer's own stream repeats the commit, and not the hand
       : fetch(asked, init);
   const { finished, warnings } = consuming({}, atOwnVersion, new RlogClient({ urls: [url], fetch: through }));
   expect([await finished(), await stored('s'), warnings, refusals]).toEqual(['a', 'a paid', [], -1]);
+});
+
+it("the manual's cashier charges each request once, and decides from its stream", async () => {
+  const page = readFileSync(join(__dirname, '../../../../../docs/consumers.md'), 'utf8');
+  const listing = page
+    .split('### When an output conflicts')[1]
+    .split(/```(?:js)?/)[1]
+    .trim();
+  const events = log.json();
+  const event = (order, type) => ({ stream: `order-${order}`, type, value: order });
+  await events.appendMany([event('a', 'requested'), event('b', 'requested')]);
+  for (const [order, type] of [
+    ['moved', 'requested'],
+    ['moved', 'address-changed'],
+    ['twice', 'requested'],
+    ['twice', 'requested'],
+    ['a', 'expired'],
+    ['b', 'expired'],
+  ])
+    await events.appendMany([event(order, type)]);
+  const charged = [];
+  const warned = jest.spyOn(console, 'warn').mockImplementation(() => undefined);
+  stops.push(() => warned.mockRestore());
+  const consumer = new Function('events', 'charge', `return ${listing}`)(events, (order) => charged.push(order));
+  stops.push(() => consumer.stop());
+  await consumer.caughtUp();
+
+  const outcomes = await all(log.read({ types: ['paid', 'refund-due'] }));
+  expect(outcomes.map(({ stream, type }) => `${stream} ${type}`)).toEqual([
+    'order-a refund-due',
+    'order-b refund-due',
+    'order-moved paid',
+    'order-twice paid',
+    'order-twice refund-due',
+  ]);
+  expect([charged.sort(), warned.mock.calls.length]).toEqual([['a', 'b', 'moved', 'twice', 'twice'], 1]);
 });
