@@ -3,6 +3,7 @@ import { connect } from 'amqplib';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, RealCluster } from '#tests/support/real/cluster';
+import { restoreLog, rlog, startRestored } from '#tests/support/real/erasure';
 import { RealProcess } from '#tests/support/real/process';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import { runRlog } from '#tests/support/run-rlog';
@@ -239,6 +240,21 @@ it('exits for wrong credentials, another exchange type and trimmed input', async
 async function fromNow(...more) {
   return ['--from', String((await log.health()).head + 1), ...more];
 }
+
+it('outlasts a restore that keeps all that it has published', async () => {
+  const queue = await bind('restored');
+  await queue.listen();
+  const relay = startRelay('restored', { more: await fromNow('--retry', '200') });
+  const seqs = await fill('restored', 2);
+  await queue.has(seqs);
+  const backup = cluster.dataDirOf('backup');
+  await rlog(cluster.master, 'backup', backup);
+  const LOG_ID = await restoreLog(cluster, backup);
+  await says(relay, /Retrying.*does not answer/);
+  await startRestored(cluster, LOG_ID);
+  seqs.push(...(await fill('restored', 2)));
+  await queue.has(seqs);
+});
 
 it('outlasts an outage of the log beyond its retries, and exits if another log returns', async () => {
   const queue = await bind('outage');

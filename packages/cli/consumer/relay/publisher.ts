@@ -115,9 +115,9 @@ export class Publisher {
       const outcome = await this.takeOldest(flights);
       const whyHeld = outcome === 'unroutable' ? await this.whyHeld(readHistory) : null;
       if (outcome !== 'nacked' && whyHeld === null) {
-        const { seq, epoch, id } = entry;
+        const { seq, id } = entry;
         this.unfinishedBatchSeq = batch[0]?.seq;
-        this.last = { seq, epoch, id };
+        this.last = { seq, id };
         this.failures = 0;
         done += 1;
         window = Math.min(window + 1, settings.inFlight);

@@ -166,8 +166,8 @@ export class Relay {
     // If nothing was published yet, the read returns no entry and only waits for a master.
     const from = last?.seq ?? Number.MAX_SAFE_INTEGER;
     try {
-      for await (const { epoch, id } of this.context.log.read({ from, limit: 1, signal }))
-        if (epoch === last?.epoch && id === last.id) return;
+      // The epoch is not compared, because a restore raises the epochs of the entries that it keeps.
+      for await (const { id } of this.context.log.read({ from, limit: 1, signal })) if (id === last?.id) return;
     } catch (error) {
       if (isRefusal(error, 'trimmed')) return;
       throw error;
