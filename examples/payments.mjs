@@ -23,6 +23,7 @@ const log = new RlogClient({ urls: RLOG_URL.split(',') });
 const tickets = log.events({
   requested: fields({ card: 'string', cents: 'number' }),
   expired: fields({}),
+  forgotten: fields({}), // An operator appends it after an erasure.
   paid: fields({ payment: 'string', charge: 'number' }),
   'refund-due': fields({ payment: 'string', charge: 'number' }),
 });
@@ -42,7 +43,8 @@ class ProviderError extends Error {}
 
 async function chargeCard(key, { card, cents }) {
   try {
-    const request = { method: 'POST', headers: { 'Idempotency-Key': key }, body: JSON.stringify({ card, cents }) };
+    const headers = { 'Idempotency-Key': encodeURIComponent(key) };
+    const request = { method: 'POST', headers, body: JSON.stringify({ card, cents }) };
     const response = await fetch(PROVIDER_URL, { ...request, signal: AbortSignal.timeout(2_000) });
     if (!response.ok) throw new Error(`status ${response.status}`);
     return (await response.json()).charge;
@@ -61,7 +63,7 @@ async function pay(request) {
   const history = await Array.fromAsync(tickets.read({ stream }));
   // After a rewind of a consumer, the payment already has its outcome.
   if (history.some((event) => unlessErased(event)?.payment === payment)) return [];
-  const isGone = history.some(({ type }) => type === 'expired' || type === 'paid');
+  const isGone = history.some(({ type }) => ['expired', 'paid', 'forgotten'].includes(type));
   const type = isGone ? 'refund-due' : 'paid';
   return [{ stream, type, value: { payment, charge }, expectedVersion: history.at(-1).version }];
 }
@@ -69,9 +71,9 @@ async function pay(request) {
 /** A copy of the request would survive an erasure. */
 const referenceTo = ({ seq }) => ({ stream: PARKED, message: `${seq}` });
 
-/** Parks only what a retry can resolve. Any other error stops the shop. */
+/** Parks what a retry can resolve, and a payment whose ticket is trimmed. Any other error stops the shop. */
 function park(requests, error) {
-  if (!(error instanceof ProviderError || error instanceof ConflictError)) throw error;
+  if (!(error instanceof ProviderError || error instanceof ConflictError || error.kind === 'trimmed')) throw error;
   return requests.map(referenceTo);
 }
 
@@ -80,25 +82,27 @@ function park(requests, error) {
  * so that they block no other.
  */
 async function payParked(references) {
-  const outcomes = [];
-  const again = [];
-  for (const { message } of references) {
-    const [request] = await Array.fromAsync(tickets.read({ from: Number(message), limit: 1 }));
+  const ageMs = Math.max(0, Date.now() - Date.parse(references[0].ts));
+  await sleep(Math.max(0, Number(RETRY_MS) - ageMs));
+  const streams = new Set();
+  const retry = async (seq) => {
     try {
+      const [request] = await Array.fromAsync(tickets.read({ from: seq, limit: 1 }));
       // A second payment for a ticket has to read the outcome of the first, which is not committed yet.
-      if (outcomes.some(({ stream }) => stream === request.stream)) again.push(referenceTo(request));
-      else outcomes.push(...(await pay(request)));
+      if (streams.has(request.stream)) return [referenceTo(request)];
+      streams.add(request.stream);
+      return await tickets.encode(await pay(request));
     } catch (error) {
-      again.push(...park([request], error));
-      console.warn(`entry ${request.seq} stays parked: ${error.message}`);
+      const again = park([{ seq }], error);
+      console.warn(`entry ${seq} stays parked: ${error.message}`);
+      return again;
     }
-  }
-  if (again.length > 0) await sleep(Number(RETRY_MS));
-  return [...(await tickets.encode(outcomes)), ...again];
+  };
+  return (await Promise.all(references.map(({ message }) => retry(Number(message))))).flat();
 }
 
 function runShop() {
-  const options = { prefix: 'ticket-', types: ['requested'], concurrency: 8, retry: { attempts: 2, park } };
+  const options = { prefix: 'ticket-', types: ['requested'], concurrency: 100, retry: { attempts: 2, park } };
   const consumers = [
     // A call gets one entry, or the entries of one atomic append.
     tickets.consume('payments', options, async (requests) => (await Promise.all(requests.map(pay))).flat()),

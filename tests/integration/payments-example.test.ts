@@ -201,6 +201,16 @@ it('an erased request is skipped', async () => {
   expect(await typesOf('erased')).toBe('requested');
 });
 
+it('a payment for a ticket that was erased and forgotten is refunded', async () => {
+  await append(event('erased', 'forgotten', {}), requested('erased'));
+  await expectOutcome('erased', 'requested forgotten requested refund-due', 1);
+});
+
+it('takes a payment whose id no HTTP header can hold', async () => {
+  await append({ ...requested('euro'), id: 'zahlung-€' });
+  await expectOutcome('euro', 'requested paid', 1);
+});
+
 it('a rewind repeats no charge and no outcome', async () => {
   shop.child.kill('SIGTERM');
   expect(await shop.exited).toEqual([0, null]);
@@ -212,6 +222,16 @@ it('a rewind repeats no charge and no outcome', async () => {
   // The payment that always fails is parked a second time.
   await expectParked(2);
   expect([provider.said, await all(log.client.read({ prefix: 'ticket-' }))]).toEqual([charged, before]);
+});
+
+it('a parked payment whose request is trimmed stays parked, and stops no other', async () => {
+  const { seq } = (await all(log.client.read({ stream: 'ticket-stuck' })))[0];
+  await log.client.call('POST', '/log/trim', { before: seq + 1 });
+  await eventually('the retry fails', () =>
+    expect(shop.said).toMatch(new RegExp(`entry ${seq} stays parked.*trimmed`)),
+  );
+  await append(requested('cy'));
+  await expectOutcome('cy', 'requested paid', 2);
 });
 
 it('a request that fails its schema stops the shop, and is not passed', async () => {
