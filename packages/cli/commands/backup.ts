@@ -178,6 +178,7 @@ Examples:
       ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog force ${logName}`
       : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same LOG_ID and empty folders.`;
     await output.say(next);
+    if (logName !== source.logName) await output.say(`Set LOG_NAME=${logName} on all nodes of this copy.`);
     if (!sameLog && formerMembers.length > 0)
       await output.say(
         `List the other nodes in SECONDARIES (the backup has ${formerMembers.join()}), or ${node} acknowledges appends alone.`,

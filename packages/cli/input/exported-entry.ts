@@ -40,7 +40,7 @@ const SINGLE: Part = [1, 1];
 
 const DROP_UNKNOWN: Remedy = { lead: 'To import the entries without them', options: ['--drop-unknown'] };
 const DROP_POSITIONS: Remedy = {
-  lead: 'Only rlog backup and rlog restore keep positions. To let the consumers start over',
+  lead: 'Only rlog backup and rlog restore keep positions. To let the consumers start over, and so repeat their outputs and outside effects',
   options: ['--drop-positions'],
 };
 const AS_EVENTS =

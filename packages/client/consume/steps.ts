@@ -151,7 +151,7 @@ export function otherHistory(name: string): ConsumerError {
   // A consumer can simply start again, because its position is stored in the log and was replaced with it. A
   // subscription keeps its token elsewhere, and the log would refuse that token again.
   const how = name === '' ? ' without its token: from the beginning, or after the last seq that both logs share' : '';
-  const detail = `the log was replaced, restored or forced; check what was derived from it, then start again${how}`;
+  const detail = `the log was replaced, restored or forced, or the URLs lead to another log; check what was derived from it, then start again${how}`;
   return new ConsumerError(name, 'other-history', detail);
 }
 

@@ -207,7 +207,7 @@ it('refuses a list of over 64 MiB, and leaves nothing', async () => {
   expect(existsSync(data) ? readdirSync(data) : []).toEqual([]);
 });
 
-it.each([1, 3])('tokens survive two erasures, and no other restore (first entry: %i)', async (first) => {
+it.each([1, 3])('tokens survive two erasures and a plain restore (first entry: %i)', async (first) => {
   await erase(await logWith(SECRET, first), line(4));
   await erase(new FakeBackups(await restored()), line(3));
   const twice = await restored();
@@ -222,5 +222,5 @@ it.each([1, 3])('tokens survive two erasures, and no other restore (first entry:
     expect(verdicts(twice, named)).toBe('lost reset');
   for (const logHead of [6, null]) expect(verdicts(twice, {}, { head: 3, commit: 3, logHead })).toBe('pending wait');
   await erase(new FakeBackups(twice), null);
-  expect(verdicts(await restored(), {})).toBe('lost reset');
+  expect(verdicts(await restored(), {})).toBe('held goOn');
 });
