@@ -29,6 +29,8 @@ import { SKIPPED } from './stream-names';
 
 const PROGRESS_ENTRIES = 10_000;
 
+type Mode = { readonly linearizable: true } | { readonly committed: false; readonly minSeq: number };
+
 export class SharedBeginning {
   /** Whether the search has met trimmed, erased or unreadable entries, which may have been a rival. */
   isUncertain = false;
@@ -36,7 +38,8 @@ export class SharedBeginning {
   private searchFrom: number | null = null;
   /** The event after the last event that the log is known to have. It may be of a skipped stream. */
   private successor: RawEntry | undefined;
-  private linearizable: boolean | null = null;
+  /** How the reads see the master's log, or null before the first lookup. */
+  private mode: Mode | null = null;
   private readonly log: RlogClient;
 
   constructor(
@@ -101,8 +104,8 @@ export class SharedBeginning {
   private async isKnown({ id }: RawEntry): Promise<boolean> {
     const { signal } = this;
     // This is the first request, so a wrong address fails within the short retry time.
-    this.linearizable ??= !appendsWithoutQuorum(await this.context.log.health({ signal }));
-    const query = new URLSearchParams({ id, linearizable: String(this.linearizable) });
+    this.mode ??= modeAt(await this.context.log.health({ signal }));
+    const query = new URLSearchParams([['id', id], ...Object.entries(this.mode).map((pair) => pair.map(String))]);
     try {
       const [entry] = await this.log.call<readonly Entry[]>('GET', `/messages?${query}`, undefined, { signal });
       if (entry !== undefined) this.searchFrom = entry.seq + 1;
@@ -126,10 +129,9 @@ export class SharedBeginning {
     const { paths, fixed, idPrefix } = this.mapping;
     // A stream that is fixed for all events seeds the hashes, so a rival is in the same stream.
     const stream = paths.stream === undefined ? fixed.stream : undefined;
-    const mode = this.linearizable ? {} : { committed: false };
     let count = 0;
     try {
-      for await (const entry of this.log.read({ ...selection, ...mode, stream, from, signal: this.signal })) {
+      for await (const entry of this.log.read({ ...selection, ...this.mode, stream, from, signal: this.signal })) {
         count += 1;
         if (count % PROGRESS_ENTRIES === 0) this.context.host.progress(`${entryCount(count)} compared with the input`);
         if (entry.id.length !== idPrefix.length + HASHED_ID_LENGTH || !entry.id.startsWith(idPrefix)) continue;
@@ -163,10 +165,13 @@ export class SharedBeginning {
   }
 }
 
-/** With QUORUM_APPEND=false, a master without a majority accepts an import, but confirms no read. */
-function appendsWithoutQuorum({ quorum, readOnly }: Health): boolean {
-  const { alive, required } = Object(quorum);
-  return alive < required && readOnly === false;
+/**
+ * Chooses how to see all that the master holds. If the node that has answered is the master, its head says
+ * how far that is. That needs no majority, for which an import with `--w 1` must not wait.
+ */
+function modeAt({ role, status, head }: Health): Mode {
+  const isLeading = role === 'master' && ['ok', 'degraded'].includes(status);
+  return isLeading ? { committed: false, minSeq: head } : { linearizable: true };
 }
 
 /** Returns the prefixes that the caller's grant may read. A node lists them when it refuses a wider read. */

@@ -64,9 +64,7 @@ it.each(['--raw', '--raw --stream day'])('with %s, says so once a trim has remov
   expect(await imported(file('ax'), options)).toMatchObject({ code: 0, complaints });
 });
 
-it('needs no confirmed read where the master appends without a quorum', async () => {
-  const health = master.node.health();
-  jest.spyOn(master.node, 'health').mockReturnValue({ ...health, quorum: { required: 2, alive: 1, ok: true } });
+it('needs no majority to compare two files', async () => {
   const confirmRead = jest.spyOn(master.node, 'confirmRead');
   expect(await imported(file('ab'), '--raw')).toMatchObject({ code: 0 });
   expect(await imported(file('ac'), '--raw')).toMatchObject(OTHER_FILE);
