@@ -32,14 +32,17 @@ export interface StreamPosting {
   readonly version: number;
 }
 
+/** The fault of an invalid name, for a message that quotes the name itself. */
+export const STREAM_NAME_RULE =
+  'must have 1 to 128 characters from A-Z a-z 0-9 . _ : @ - and begin with a letter or digit';
+
 /** Checks a stream's name. Returns the fault as a phrase that follows the field's name, or null. */
 export function streamNameFault(name: string): string | null {
   if (STREAM_NAME.test(name)) return null;
-  const rule = 'must have 1 to 128 characters from A-Z a-z 0-9 . _ : @ - and begin with a letter or digit';
   // A name with an invisible character seems to follow the rule, so the rule alone would not help.
   const start = name.slice(0, 128).replace(/\p{Cs}$/u, '');
   const shown = showInvisible(start);
-  return shown === start ? rule : `${rule}, but is "${shown}"`;
+  return shown === start ? STREAM_NAME_RULE : `${STREAM_NAME_RULE}, but is "${shown}"`;
 }
 
 const encoder = new TextEncoder();

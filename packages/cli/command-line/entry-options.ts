@@ -11,7 +11,7 @@ import { option, selector } from '#process/cli/program';
 import { type textField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { idFault, type NewEntry } from '#protocol/entry';
-import { headersFault, streamNameFault } from '#protocol/stream';
+import { headersFault, STREAM_NAME, STREAM_NAME_RULE } from '#protocol/stream';
 import { WrongUse } from '../io/outcome';
 import { inOneLine } from '../io/output';
 import { given, numberField } from './command';
@@ -20,6 +20,8 @@ import { given, numberField } from './command';
 export const SEPARATOR = '\0';
 
 export type EntryFields = Pick<NewEntry, 'stream' | 'type' | 'headers' | 'expectedVersion'>;
+
+const streamFault = (name: string): string | null => (STREAM_NAME.test(name) ? null : STREAM_NAME_RULE);
 
 function checkedField(faultOf: (text: string) => string | null): ReturnType<typeof textField> {
   return settingField<string | null>((text) => {
@@ -47,12 +49,12 @@ export const HEADER_FILTER = option('NAME=VALUE', 'only the entries with this he
   separator: SEPARATOR,
 });
 
-export const STREAM_FILTER = selector('NAME', 'only the entries of this stream', checkedField(streamNameFault));
+export const STREAM_FILTER = selector('NAME', 'only the entries of this stream', checkedField(streamFault));
 
 export const streamsField = settingField<readonly string[] | null>((text) => {
   const names = text.split(SEPARATOR);
   for (const name of names) {
-    const fault = streamNameFault(name);
+    const fault = streamFault(name);
     if (fault !== null) return wrong(inOneLine(name), fault);
   }
   return { value: names };
@@ -93,7 +95,7 @@ export const FILTER_OPTIONS = {
   '--prefix': option(
     'TEXT',
     'only the streams whose name begins with this text; may be repeated',
-    alternativesField(streamNameFault),
+    alternativesField(streamFault),
     REPEATED,
   ),
   '--type': option('TYPE', 'only the entries of this type; may be repeated', alternativesField(idFault), REPEATED),
@@ -116,7 +118,7 @@ export function filterIn(values: FilterValues): Filter {
 }
 
 export const FIELD_OPTIONS = {
-  '--stream': selector('NAME', 'append to this stream', checkedField(streamNameFault)),
+  '--stream': selector('NAME', 'append to this stream', checkedField(streamFault)),
   '--type': selector('TYPE', 'the kind of event', checkedField(idFault)),
   '--header': option('NAME=VALUE', 'set a header; may be repeated', headersField, {
     isList: true,

@@ -1,7 +1,7 @@
 /** Validates one value of an export, and turns it into the entry that `rlog import` appends. */
 import { JsonLimitError, jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
-import { streamNameFault } from '#protocol/stream';
+import { STREAM_NAME_RULE } from '#protocol/stream';
 import { withFirstTime } from './first-time';
 import { InputError, type Remedy } from './input-error';
 import { kindOf, quoted } from './json-members';
@@ -87,7 +87,7 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   if (mappedStream === null)
     throw new InputError(
       line,
-      `has the stream ${quoted([String(givenStream)])}, but a stream ${streamNameFault(String(givenStream))}`,
+      `has the stream ${quoted([String(givenStream)])}, but a stream ${STREAM_NAME_RULE}`,
       STREAM_REMEDY,
     );
   if (mappedStream !== undefined) fields.stream = mappedStream;
@@ -104,7 +104,9 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   const previousVersion = stream === undefined || version === undefined ? exported.expectedVersion : version - 1;
   const expectedVersion = renumber ? undefined : previousVersion;
   if (exported.expectedVersion !== undefined && exported.expectedVersion !== expectedVersion) {
-    const rival = renumber ? '--renumber would ignore' : `contradicts "version": ${version}`;
+    const rival = renumber
+      ? '--renumber would ignore; to accept any version, remove that member'
+      : `contradicts "version": ${version}`;
     throw new InputError(line, `has "expectedVersion": ${exported.expectedVersion}, which ${rival}`);
   }
   // A position is reset to 0 instead of removed. Without a position the entry would count as input for

@@ -13,7 +13,7 @@
 import { createHash } from 'node:crypto';
 import { jsonFault } from '#protocol/bounded-json';
 import { idFault } from '#protocol/entry';
-import { streamNameFault } from '#protocol/stream';
+import { STREAM_NAME_RULE } from '#protocol/stream';
 import { InputError, type Remedy } from './input-error';
 import { kindOf, type Member, membersOf, pathLike, quoted, scalarIn, valuesAt } from './json-members';
 import type { Line } from './lines';
@@ -120,10 +120,7 @@ export class RawEvents {
     const sourceStream = read('stream');
     const targetStreamOf = (name: string): string =>
       this.streamOf(name, line) ??
-      refuse(
-        `has ${quoted([name])} in the field "${paths.stream}", but a stream ${streamNameFault(name)}`,
-        STREAM_REMEDY,
-      );
+      refuse(`has ${quoted([name])} in the field "${paths.stream}", but a stream ${STREAM_NAME_RULE}`, STREAM_REMEDY);
     const stream = sourceStream === undefined ? fixed.stream : targetStreamOf(sourceStream);
     // A skipped event still advances the hash, so that the other events keep their ids in a rerun that does
     // not skip it.
