@@ -12,7 +12,7 @@ import { foldName } from '#protocol/names';
  */
 const DISTINCTIVE = {
   expectedVersion:
-    /^(?:(?:expect(?:ed)?|if)(?:stream|current|last)*(?:version|rev(?:ision)?|state)|if(?:none)?match|ifunmodifiedsince)$/,
+    /^(?:(?:expect(?:ed)?|if)(?:stream|aggregate|entity|event|current|last)*(?:version|rev(?:ision)?|state)|if(?:none)?match|ifunmodifiedsince)$/,
   expectedSeq: /^(?:expect(?:ed)?|if)(?:last|head|subject)*(?:seq(?:uence)?(?:number)?|head|offset|position)$/,
   log: /^expect(?:ed)?log(?:id)?$/,
   holds: /^holds$/,
@@ -35,8 +35,15 @@ export function meantParameter(header: string): Parameter | null {
   const folded = foldName(header).replaceAll('.', '');
   const [prefixes = '', ownPrefix] = PREFIXES.exec(folded) ?? [];
   const name = folded.slice(prefixes.length);
-  const prefixed = ownPrefix === undefined ? undefined : PREFIXED.find((each) => each.toLowerCase() === name);
+  const prefixed = ownPrefix === undefined ? undefined : meantWithPrefix(name);
   return prefixed ?? PATTERNS.find(([, pattern]) => pattern.test(name))?.[0] ?? mistyped(name);
+}
+
+/** Other names with the prefix are ignored, because a later release may give them a meaning. */
+function meantWithPrefix(name: string): Parameter | undefined {
+  if (name === 'version') return 'expectedVersion';
+  if (name === 'seq' || name === 'expect') return 'expectedSeq';
+  return nearestName(name, ['holds'], 1) === null ? PREFIXED.find((each) => each.toLowerCase() === name) : 'holds';
 }
 
 /** The limits are lower than usual, because `Expect`, `Expected-Size` and `Expected-Region` are no typos. */

@@ -5,9 +5,10 @@
  * The members that a log adds to an entry or a receipt, such as `seq` and `ts`, do not count as lost. Other
  * systems use the same names for real data, so the value must also look like one that a log has written.
  */
+
+import { meantParameter } from '#http/meant-parameter';
 import { isoTimeOf } from '#process/iso-time';
 import { NEW_ENTRY_FIELDS } from '#protocol/entry';
-import { foldName } from '#protocol/names';
 import { type Member, membersOf } from './json-members';
 
 export type Fields = Record<string, unknown>;
@@ -60,7 +61,8 @@ export function logTimeIn({ seq, epoch, ts }: Fields): unknown {
 
 /** Returns whether the name is that of a condition on an append, in any spelling. */
 export function isCondition(name: string): boolean {
-  return /^(?:rlog)?expect(?:ed)?(?:version|seq)$/.test(foldName(name));
+  const meant = meantParameter(name);
+  return meant === 'expectedVersion' || meant === 'expectedSeq';
 }
 
 /** Returns the names of the members that belong to neither an exported entry nor a receipt. */

@@ -6,13 +6,17 @@ jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/suppo
 const line = (members: object): string => ndjson({ id: 'a', stream: 's', message: 'm', ...members });
 
 describe.each(['', '--drop-unknown', '--renumber'])('with "%s",', (options) => {
-  it.each(['expectedVersion', 'expected_version', 'Expected-Version', 'expectedVersion\u200b', 'expectedSeq'])(
-    '%j stores the entry only if it is null',
-    async (name) => {
-      expect([await imported(line({ [name]: 7 }), options), await stored()]).toMatchObject([{ code: 1 }, []]);
-      expect(await imported(line({ [name]: null }), options)).toMatchObject({ code: 0 });
-    },
-  );
+  it.each([
+    'expectedVersion',
+    'expected_version',
+    'Expected-Version',
+    'expectedVersion\u200b',
+    'expectedRevision',
+    'expectedSeq',
+  ])('%j stores the entry only if it is null', async (name) => {
+    expect([await imported(line({ [name]: 7 }), options), await stored()]).toMatchObject([{ code: 1 }, []]);
+    expect(await imported(line({ [name]: null }), options)).toMatchObject({ code: 0 });
+  });
 });
 
 it('shows the invisible character in the name of a condition', async () => {

@@ -25,6 +25,9 @@ const HEADER_NAMES = [
   ],
   ...[
     'If-Match',
+    'Expected-Aggregate-Version',
+    'Rlog-Version',
+    'Rlog-Hold',
     'If-None-Match',
     'expected_seq',
     'x-expected-seq',
