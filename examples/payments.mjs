@@ -88,10 +88,11 @@ async function payParked(references) {
   const retry = async (seq) => {
     try {
       const [request] = await Array.fromAsync(tickets.read({ from: seq, limit: 1 }));
+      const outcome = await tickets.encode(await pay(request));
       // A second payment for a ticket has to read the outcome of the first, which is not committed yet.
       if (streams.has(request.stream)) return [referenceTo(request)];
       streams.add(request.stream);
-      return await tickets.encode(await pay(request));
+      return outcome;
     } catch (error) {
       const again = park([{ seq }], error);
       console.warn(`entry ${seq} stays parked: ${error.message}`);

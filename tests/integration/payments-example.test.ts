@@ -177,6 +177,15 @@ it.each(MOMENTS.slice(2))('a shop that is killed %s of a reference parks the pay
   await expectOutcome(name, 'requested paid');
 });
 
+it('a parked payment that keeps failing does not block another one for the same ticket', async () => {
+  unanswered.add('declined');
+  await append(requested('shared', 'declined'), requested('shared'));
+  await expectOutcome('shared', 'requested requested paid', 1);
+  unanswered.delete('declined');
+  await expectParked(0);
+  expect(await typesOf('shared')).toBe('requested requested paid refund-due');
+});
+
 it('the lag counts the parked payments, and they block neither new payments nor each other', async () => {
   unanswered.add('slow').add('slower');
   for (const request of [requested('stuck', 'broken'), requested('slow'), requested('slower'), requested('ann')])
