@@ -51,7 +51,7 @@ it(
 );
 
 it(
-  'a restore of a trimmed log has the same lists, and refuses a page of the former log',
+  'a restore of a trimmed log has the same lists, and continues a listing of the former log',
   onCluster({ secondaries: [] }, async (cluster) => {
     const former = await cluster.start();
     const before = new RlogClient({ urls: [former.url] });
@@ -65,6 +65,8 @@ it(
     const expected = await lists(former);
     expect([expected[0].length, expected[1]]).toEqual([151, [['mailer', 51]]]);
     const [, next] = /<(.*)>/.exec((await former.get('/streams')).headers.link);
+    const page = (await former.get(next)).json();
+    expect(page).toHaveLength(51);
     const folder = mkdtempSync(join(tmpdir(), 'rlog-lists-'));
     try {
       await rlog(former, 'backup', join(folder, 'file'));
@@ -82,7 +84,7 @@ it(
       const master = await cluster.startMaster({ LOG_ID: JSON.parse(out).log });
       await cluster.ready(master);
       expect(await lists(master)).toEqual(expected);
-      expect((await master.get(next)).status).toBe(409);
+      expect((await master.get(next)).json()).toEqual(page);
     } finally {
       rmSync(folder, { recursive: true });
     }
