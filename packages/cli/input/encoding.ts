@@ -26,52 +26,35 @@ export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
   let start = Buffer.alloc(0);
   for await (const chunk of input) {
     if (convert !== null) {
-      yield* convert(chunk);
+      yield convert(chunk);
       continue;
     }
     start = Buffer.concat([start, chunk]);
     // A pipe can deliver a mark in pieces.
     if (start.length < UTF8_MARK.length && (start[0] ?? MARK_START_MIN) >= MARK_START_MIN) continue;
     convert = converterFor(decoderFor(start));
-    for (const first of convert(UTF8_MARK.equals(start.subarray(0, 3)) ? start.subarray(3) : start))
-      yield withoutNul(first);
+    yield withoutNul(convert(UTF8_MARK.equals(start.subarray(0, 3)) ? start.subarray(3) : start));
   }
-  yield* convert === null ? converterFor(decoderFor(start))(start, true) : convert(Buffer.alloc(0), true);
+  yield convert === null ? converterFor(decoderFor(start))(start, true) : convert(Buffer.alloc(0), true);
 }
 
-/**
- * Yields the chunk as UTF-8, in one piece. If the chunk is invalid, it yields the valid lines and then
- * throws.
- */
-type Converter = (chunk: Uint8Array, isLast?: boolean) => Iterable<Uint8Array>;
+type Converter = (chunk: Uint8Array, isLast?: boolean) => Uint8Array;
 
 function converterFor(decoder: TextDecoder): Converter {
-  if (decoder.encoding === 'utf-8') return (chunk) => [chunk];
-  const lineFeed = Buffer.from(decoder.encoding === 'utf-16le' ? [0x0a, 0] : [0, 0x0a]);
+  if (decoder.encoding === 'utf-8') return (chunk) => chunk;
   let line = 1;
-  return function* (chunk, isLast = false) {
-    let text = '';
-    let isValid = true;
-    let rest = Buffer.from(chunk);
+  return (chunk, isLast = false) => {
     try {
-      // The decoder refuses its argument as a whole, so it gets one line at a time.
-      do {
-        const feed = rest.indexOf(lineFeed);
-        const end = feed < 0 ? rest.length : feed + lineFeed.length;
-        text += decoder.decode(rest.subarray(0, end), { stream: !isLast || end < rest.length });
-        rest = rest.subarray(end);
-      } while (rest.length > 0);
+      const text = decoder.decode(chunk, { stream: !isLast });
+      line += text.split('\n').length - 1;
+      return Buffer.from(text);
     } catch {
-      isValid = false;
-    }
-    line += text.split('\n').length - 1;
-    yield Buffer.from(text);
-    // If a line feed lies across two chunks, the fault can be in the next line.
-    if (!isValid)
+      // The decoder refuses a chunk as a whole, so only the first line that is not delivered is known.
       throw new InputError(
         line,
-        'or a later line is not valid UTF-16: it has half of a character, such as a lone surrogate',
+        'or a later line is not valid UTF-16, which the byte order mark announces: it has half of a character',
       );
+    }
   };
 }
 

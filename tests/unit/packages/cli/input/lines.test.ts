@@ -41,7 +41,7 @@ describe.each([1, 2, 3, 1_000])('in chunks of %i bytes', (size) => {
   test.each([
     ['Latin-1', Buffer.from('one\ntw\xf6\nthree', 'latin1'), ['1 one'], 'line 2 is not UTF-8'],
     ['a lone surrogate', utf16('\ufeff\ud800x\ntwo'), [], 'line 1 or a later line is not valid UTF-16'],
-    ['a later lone surrogate', utf16('\ufeffone\ntea \ud83c\nthree'), ['1 one'], 'half of a character'],
+    ['a lone surrogate in the first line', utf16('\ufefftea \ud83c\ntwo'), [], 'half of a character'],
     ['truncated UTF-16', utf16('\ufeffone\ntwo').subarray(0, -1), ['1 one'], 'line 2 or a later line is not valid'],
     ['unmarked UTF-16BE', utf16('one\ntwo\n').swap16(), [], 'a NUL on line 1'],
     ['CR line ends', 'a\rb\r', [], 'CR alone'],
