@@ -326,10 +326,41 @@ export class ConsumerError extends RlogError {
   }
 }
 
+/**
+ * The reason why an entry has no value:
+ *
+ * - `schema`: the message is not JSON, or fails the schema. This includes the mask of an erased entry.
+ * - `erased`: an erasure has left the entry blank, so no schema could read it.
+ * - `unknown-type`: the view has no schema for the entry's type.
+ */
+export type InvalidValueReason = 'schema' | 'erased' | 'unknown-type';
+
+/** An entry in the log has no valid value, and `reason` says why. */
+export class InvalidValueError extends RlogError {
+  constructor(
+    message: string,
+    readonly reason: InvalidValueReason,
+    /** The seq of the entry. */
+    readonly seq: number,
+    options?: ErrorOptions,
+  ) {
+    super(message, false, options);
+  }
+}
+
 const isPlainInstance = Function.prototype[Symbol.hasInstance];
 
 // The loop below makes `instanceof` also accept the errors of another copy of this package.
-const CLASSES = { RlogError, RefusedError, ConflictError, TimeoutError, UnreachableError, AbortedError, ConsumerError };
+const CLASSES = {
+  RlogError,
+  RefusedError,
+  ConflictError,
+  TimeoutError,
+  UnreachableError,
+  AbortedError,
+  ConsumerError,
+  InvalidValueError,
+};
 for (const [name, errorClass] of Object.entries(CLASSES)) {
   // A minifier renames classes, but not the keys of an object, so the key restores the class's name.
   Object.defineProperty(errorClass, 'name', { value: name });

@@ -33,6 +33,8 @@ export {
   ConflictError,
   ConsumerError,
   type ConsumerFailure,
+  InvalidValueError,
+  type InvalidValueReason,
   isRefusal,
   type Problem,
   RefusedError,
@@ -60,6 +62,5 @@ export type { UpdateResult, UpdateSummary } from './streams/update-result';
 export type { CallOptions } from './transport/call';
 export type { TokenSource } from './transport/token';
 export type { Awaitable } from './values/awaitable';
-export { InvalidValueError, type InvalidValueReason } from './values/invalid-value';
 export type { InputOf, Issue, Schema, StandardSchema, ValueOf, Verdict } from './values/schema';
 export type { JsonEntry, NewJsonEntry } from './values/value-codec';

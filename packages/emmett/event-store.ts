@@ -30,12 +30,12 @@ import {
   STREAM_EXISTS,
   upcastRecordedMessage,
 } from '@event-driven-io/emmett';
-import { copyOf } from '#client/errors';
+import { copyOf, type InvalidValueError } from '#client/errors';
 import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient, RlogError, StreamInfo } from '#client/index';
 import { foldName } from '#client/names';
 import { argumentError, checked } from '#client/options';
 import { withoutAdvice } from '#client/read/consistency';
-import { type InvalidValueError, undecodable } from '#client/values/invalid-value';
+import { undecodable } from '#client/values/invalid-value';
 import { parseStored } from '#client/values/value-codec';
 
 /**

@@ -10,9 +10,8 @@
 import type { BulkReceipt, Entry } from '../answers';
 import { deriveToken, parseToken } from '../append/holds';
 import type { NewEntry } from '../append/pending-append';
-import { RlogError } from '../errors';
+import { InvalidValueError, RlogError } from '../errors';
 import { isThenable, mapInOrder } from '../values/awaitable';
-import { InvalidValueError } from '../values/invalid-value';
 import { withWriter } from '../writer-header';
 import { advance, type Bounds, type Fold, type Folds } from './folds';
 import type { Snapshot } from './snapshot';

@@ -9,8 +9,9 @@ import { copyOf, membersFault } from '../append/arguments';
 import { type BulkLine, isCheck } from '../append/check-lines';
 import type { EntryFields, NewEntry } from '../append/pending-append';
 import { isInput } from '../consume/input';
+import { InvalidValueError } from '../errors';
 import { type Awaitable, mapInOrder, settle } from './awaitable';
-import { type DecodingStep, InvalidValueError, undecodable } from './invalid-value';
+import { type DecodingStep, undecodable } from './invalid-value';
 import { jsonText } from './json-text';
 import type { Parse } from './schema';
 

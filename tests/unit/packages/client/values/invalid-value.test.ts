@@ -101,7 +101,7 @@ it.each([
 });
 
 it('instanceof accepts the error of a minified copy of the package, and no other error', async () => {
-  const entryPoints = [join(ROOT, 'packages/client/values/invalid-value.ts')];
+  const entryPoints = [join(ROOT, 'packages/client/errors.ts')];
   const [{ text }] = buildSync({ entryPoints, bundle: true, minify: true, format: 'cjs', write: false }).outputFiles;
   const copy = { exports: {} };
   new Function('module', text)(copy);
