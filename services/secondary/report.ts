@@ -41,6 +41,7 @@ export class SecondaryReporter {
       nodes: nodesOf(view),
       cut: view.lastTruncation,
       trouble: troubleOf(health),
+      ...fixedMastersOf(view),
       buffered: view.bufferedRanges,
       isCatchingUp: health.catchUp !== undefined,
       duplicates: view.duplicateEntries,
@@ -60,6 +61,14 @@ function nodesOf({ outline }: SecondaryView): readonly string[] {
   return [
     ...new Set([...(configuration.nodes ?? configuration.members), ...configuration.voters.map(({ node }) => node)]),
   ];
+}
+
+/** Names the master of a log with fixed roles, so that the console knows its role even while it is down. */
+function fixedMastersOf({ outline }: SecondaryView): Pick<SecondaryReport, 'fixedMasters'> {
+  const { members: configuration } = outline.newestConfiguration();
+  if (configuration === null || configuration.nodes !== undefined) return {};
+  const voters = configuration.voters.map(({ node }) => node);
+  return { fixedMasters: voters.filter((node) => !configuration.members.includes(node)) };
 }
 
 function troubleOf({ broker, foreign, storage, warning }: SecondaryHealth): string | null {

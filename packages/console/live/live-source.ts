@@ -48,16 +48,6 @@ export interface LiveSourceOptions {
 /** The key of the token in the tab's storage. */
 const TOKEN_KEY = 'rlog.token';
 
-/**
- * Returns the `WhatIf` for an empty list of lost nodes. It follows from the view, so no request is needed.
- */
-function whatIfNothingIsLost(view: ClusterView | null): WhatIf {
-  // `closed` is the reason why appends are refused, or null if they are accepted.
-  const isWell = view !== null && view.closed === null;
-  const why = view?.closed?.detail ?? 'No node is lost.';
-  return { canElect: isWell, canCommit: isWell, writable: isWell, atRisk: null, why };
-}
-
 export class LiveSource implements ClusterSource {
   readonly kind = 'live';
   private readonly listeners = new Set<Listener>();
@@ -138,7 +128,6 @@ export class LiveSource implements ClusterSource {
   }
 
   async whatIf(lost: readonly string[]): Promise<WhatIf> {
-    if (lost.length === 0) return whatIfNothingIsLost(this.view);
     const path = `/members/what-if?lose=${lost.map(encodeURIComponent).join(',')}`;
     return (await this.requests.askOrThrow({ node: this.master, path })) as WhatIf;
   }

@@ -36,7 +36,6 @@ const RETRY_MS = { first: 250, max: 4_000 };
 /** The stream connects as soon as it is constructed. `end` stops it without a final update. */
 export class StateStream {
   private readonly ending = new AbortController();
-  private state: KnownState | null = null;
   private retryMs = RETRY_MS.first;
 
   constructor(private readonly options: StreamOptions) {
@@ -53,7 +52,6 @@ export class StateStream {
       const ended = await this.follow().catch((error: unknown) => ({ refusal: unreachable(String(error)) }));
       if (signal.aborted) return;
       if (ended.refusal === null) continue;
-      this.state = null;
       this.options.onUpdate({ state: null, refusal: ended.refusal });
       if (ended.refusal.kind === 'token') return;
       await pause(this.retryMs, signal);
@@ -81,25 +79,20 @@ export class StateStream {
       const headers = { Accept: 'text/event-stream', ...authorization };
       const response = await fetch(`${baseUrl}state`, { headers, signal: connection.signal, cache: 'no-store' });
       if (!response.ok || response.body === null) return { refusal: await refusalOf(response) };
-      let count = 0;
+      let state: KnownState | null = null;
       for await (const event of eventsOf(response.body)) {
         clearTimeout(timer);
         timer = setTimeout(disconnect, SILENT_MS_MAX);
         if (event === null) continue;
-        count += 1;
-        this.take(event);
+        this.retryMs = RETRY_MS.first;
+        state = withEvent(state, event, Date.now());
+        this.options.onUpdate({ state, refusal: null });
       }
-      return { refusal: count === 0 ? unreachable('The node closed the connection.') : null };
+      return { refusal: state === null ? unreachable('The node closed the connection.') : null };
     } finally {
       clearTimeout(timer);
       this.ending.signal.removeEventListener('abort', disconnect);
     }
-  }
-
-  private take(event: StateEvent): void {
-    this.retryMs = RETRY_MS.first;
-    this.state = withEvent(this.state, event, Date.now());
-    this.options.onUpdate({ state: this.state, refusal: null });
   }
 }
 

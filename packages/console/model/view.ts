@@ -19,8 +19,9 @@ export interface SeqRange {
  *   `recovering` too.
  * - The capitalized values are the health of a member as the master sees it.
  * - `differs` means that the node holds an entry that differs from the master's.
- * - `unreachable` means that the node's own state cannot be read. The view then shows the node's last report
- *   and what the master knows of it.
+ * - `unreachable` means that the node's own state cannot be read, and that no master is there to judge it.
+ * - `unreported` means that the state is unknown. The node could not be asked, or other nodes still hear it
+ *   although it cannot be read.
  */
 export type NodeState =
   | 'ok'
@@ -36,6 +37,7 @@ export type NodeState =
   | 'differs'
   | 'removed'
   | 'unreachable'
+  | 'unreported'
   | 'stopped';
 
 /** The faults that can be injected into a secondary, as in `GET /faults`. */
@@ -68,15 +70,21 @@ export interface NodeView {
   readonly injected?: { readonly word: string; readonly isOutage: boolean } | null;
   /** Whether the node holds the log's lock at the broker. Only one of several masters can hold it. */
   readonly holdsLock: boolean;
-  readonly isVoter: boolean;
+  /**
+   * False for a node that does not count towards a write concern, such as a standby or a removed node. It is
+   * absent if unknown.
+   */
+  readonly isMember?: boolean | undefined;
+  /** Whether the node has a vote, or undefined if that is unknown. */
+  readonly isVoter: boolean | undefined;
   readonly epoch: number;
   /** The seq of the node's first retained entry. Earlier entries were trimmed. */
   readonly first: number;
   /** The seq up to which the node's own store holds the log without a gap. */
   readonly applied: number;
   /**
-   * False if the node has never reported. `epoch` and `commit` are then placeholders, and `applied` is
-   * `acked` or 0.
+   * False if the node's own state cannot be read. `epoch`, `commit`, `buffered` and `truncated` are then
+   * placeholders, and `applied` is `acked` or 0.
    */
   readonly hasReported?: boolean;
   /**
@@ -131,7 +139,7 @@ export interface NodeView {
   readonly trouble: string | null;
   /** The address at which the node serves its own console. It is absent or null if unknown. */
   readonly httpUrl?: string | null;
-  /** The node's release and settings, as last reported. They are absent if unknown. */
+  /** The node's release and settings. They are absent if unknown. */
   readonly setup?:
     | { readonly version: string; readonly format: number | null; readonly promotable: boolean }
     | undefined;
@@ -197,13 +205,17 @@ export interface ClusterView {
   /** The id of the node that leads the log, or null if no node is known to lead. */
   readonly master: string | null;
   readonly epoch: number;
-  /** The highest seq in the master's log. Without a master, it is the highest seq that any node reports. */
+  /**
+   * The highest seq in the master's log. If `quorum` is null, then `epoch`, `head` and `commit` are only the
+   * highest that any node reports, and the true values may be higher.
+   */
   readonly head: number;
   readonly commit: number;
   readonly nodes: readonly NodeView[];
+  /** The master's count of the nodes that are up, or null if no master reports. */
   readonly quorum: { readonly required: number; readonly alive: number; readonly ok: boolean } | null;
-  /** The reason why appends are refused, or null if they are accepted. */
-  readonly closed: Closed | null;
+  /** The reason why appends are refused. It is null if they are accepted, and undefined if that is unknown. */
+  readonly closed: Closed | null | undefined;
   /** The numbers of entries that a loss of disks could destroy now, or null if no master leads. */
   readonly exposure: {
     /** The number of entries that only the master is known to hold. */

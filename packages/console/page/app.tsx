@@ -1,6 +1,6 @@
 /** Lays out the console's page: the header, the panels of the current view, and the notices and dialogs. */
 import type { ComponentChildren } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import { Refusal } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import { Cluster } from './cluster/cluster';
@@ -9,6 +9,7 @@ import { sentence } from './format';
 import { Lanes } from './lanes/lanes';
 import { Messages } from './messages/messages';
 import { type ConsoleState, useConsole } from './state/console-state';
+import { outdated } from './state/node-states';
 import { route } from './state/route';
 import { Streams } from './streams/streams';
 import { Announcer } from './views/announcer';
@@ -37,6 +38,8 @@ export function Page({ controls }: PageProps) {
   const state = useConsole();
   useEffect(() => state.follow(), [state]);
   const view = state.view.value;
+  const { isOutdated } = state;
+  const shown = useMemo(() => view && (isOutdated ? outdated(view) : view), [view, isOutdated]);
   const name = state.source.kind === 'lab' ? 'lab' : route.value.name;
   const Panels = VIEWS[name];
   const connection = state.link;
@@ -47,10 +50,10 @@ export function Page({ controls }: PageProps) {
   return (
     <>
       <Header />
-      <main class={`page page-${name}${state.isOutdated ? ' page-old' : ''}`}>
+      <main class={`page page-${name}${isOutdated ? ' page-old' : ''}`}>
         <h1 class="hidden">Replicated log</h1>
         {controls}
-        {view === null ? (
+        {view === null || shown === null ? (
           <p class="empty first">
             {connection.value instanceof Refusal ? (
               <Unanswered refusal={connection.value} />
@@ -60,12 +63,12 @@ export function Page({ controls }: PageProps) {
           </p>
         ) : (
           <>
-            {state.isOutdated ? (
+            {isOutdated ? (
               <Outdated view={view} />
             ) : (
               name !== 'messages' && name !== 'streams' && <Summary view={view} />
             )}
-            <Panels view={view} />
+            <Panels view={shown} />
           </>
         )}
       </main>
@@ -123,6 +126,5 @@ function Unanswered({ refusal }: { readonly refusal: Refusal }) {
 /** Returns the problem that the tab's title names, or null if there is none. */
 function troubleOf({ link: connection, view }: ConsoleState): string | null {
   if (connection.value instanceof Refusal) return 'No connection';
-  const closed = view.value?.closed ?? null;
-  return closed === null ? null : 'Refuses appends';
+  return view.value?.closed ? 'Refuses appends' : null;
 }

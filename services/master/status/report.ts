@@ -87,10 +87,13 @@ export class MasterReporter {
   }
 
   /** Returns why appends are refused, or null if they are accepted. */
-  private whyClosed(now: number, { storage }: MasterHealth): MasterReport['closed'] {
+  private whyClosed(now: number, { storage, broker }: MasterHealth): MasterReport['closed'] {
     if (storage !== undefined)
       return { reason: 'storage', detail: tooLittleSpace('appends are refused', storage).message, missing: [] };
     const refusal = this.parts.view.refusal(now);
+    // A master without a broker connection hears no node, although all may be up. They are not to blame.
+    if (refusal !== null && broker.trouble !== undefined)
+      return { reason: refusal.problem, detail: `No connection to the broker: ${broker.trouble}`, missing: [] };
     const cached = this.closed;
     const missing = refusal?.missing.map(({ id }) => id) ?? [];
     const value = refusal === null ? null : { reason: refusal.problem, detail: refusal.detail, missing };

@@ -113,7 +113,8 @@ export class StateFeed {
       void this.askLauncher();
     }
     const nodes = this.book.take();
-    const event = nodes === null && !this.hasLaunchedChanged ? null : this.textOf(nodes ?? {}, this.hasLaunchedChanged);
+    const hasChanged = nodes !== null || this.hasLaunchedChanged;
+    const event = hasChanged ? this.textOf({ nodes: nodes ?? {} }, this.hasLaunchedChanged) : null;
     this.hasLaunchedChanged = false;
     for (const stream of this.streams) stream.send(event, this.whole);
   }
@@ -137,6 +138,8 @@ export class StateFeed {
       watch.end();
       this.peers.delete(node);
       this.book.forget(node);
+      // A change cannot say that a node is gone.
+      for (const stream of this.streams) stream.isBehind = true;
     }
   }
 
@@ -151,10 +154,10 @@ export class StateFeed {
     this.hasLaunchedChanged = true;
   }
 
-  private readonly whole = (): string => this.textOf(this.book.whole, this.launched !== null);
+  private readonly whole = (): string => this.textOf({ whole: true, nodes: this.book.whole }, true);
 
-  private textOf(nodes: StateEvent['nodes'], withLaunched: boolean): string {
-    const event: StateEvent = { from: this.parts.directory.self, nodes };
+  private textOf(state: Pick<StateEvent, 'whole' | 'nodes'>, withLaunched: boolean): string {
+    const event: StateEvent = { from: this.parts.directory.self, ...state };
     const data = withLaunched && this.launched !== null ? { ...event, launched: this.launched } : event;
     return `data: ${JSON.stringify(data)}\n\n`;
   }
@@ -165,7 +168,8 @@ export class StateFeed {
  * whole state once its buffer has drained.
  */
 class StateStream {
-  private isBehind = true;
+  /** Whether the client needs the whole state before it can use a change. */
+  isBehind = true;
   private sentAt = 0;
   private drainedAt = performance.now();
 

@@ -9,7 +9,7 @@ export const STATE_OPERATIONS: Operations = {
   'GET /state': {
     summary: 'The state of this node, or an event stream of cluster changes',
     description:
-      'The first event has the whole state, and each later one what has changed since, ten times a second at most. In an event a node that cannot be read is null, and a report with `role` replaces what was known of its node. `launched` are the nodes that the launcher can stop and start.',
+      'An event with `whole`, such as the first, replaces all that was known. Any other has what has changed since, ten times a second at most. In an event a node that cannot be read is null, and a report with `role` replaces what was known of its node. `launched` are the nodes that the launcher can stop and start.',
     query: STATE_QUERY,
     responses: {
       200: {

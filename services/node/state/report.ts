@@ -74,6 +74,7 @@ const SECONDARY = z
     buffered: z
       .array(SEQ_RANGE)
       .describe('Out-of-order entries in the reorder buffer, as ranges with both ends included.'),
+    fixedMasters: NAMES.exactOptional().describe('The voters that are no secondaries; absent: any node may lead.'),
     isCatchingUp: z.boolean().describe('It is far behind, and fetches.'),
     duplicates: WHOLE.describe('Entries discarded as duplicates since the start.'),
     differsAt: DIFFERS_AT,
@@ -193,6 +194,11 @@ export type ReportChange = Partial<MasterReport> | Partial<SecondaryReport>;
 export interface StateEvent {
   /** The node that sends the events. */
   readonly from: string;
+  /**
+   * Marks an event that has the whole state, and replaces all earlier events. A stream begins with such an
+   * event, and gets another when a node has left the log, or after the client has missed an event.
+   */
+  readonly whole?: true;
   /**
    * The changes by node id. Null means that the node cannot be read, so its earlier report is out of date.
    */

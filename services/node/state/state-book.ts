@@ -31,6 +31,8 @@ export class StateBook {
       changed[field] = value;
     }
     if (Object.keys(changed).length > 0) this.recordChange(node, { ...changed, atMs: report.atMs });
+    // A reader computes ages from `atMs`, so a client that joins later needs the present time.
+    this.known.set(node, { ...report });
   }
 
   /**

@@ -30,6 +30,7 @@ export class WatchedState {
 
   private take(event: StateEvent): void {
     this.events.push(event);
+    if (event.whole) for (const id of Object.keys(this.nodes)) delete this.nodes[id];
     for (const [id, change] of Object.entries(event.nodes))
       this.nodes[id] = change === null ? null : ({ ...this.nodes[id], ...change } as NodeReport);
   }

@@ -59,6 +59,7 @@ export function nodeView(id: string, context: NodeContext): NodeView {
     injected: injectedFault(id, world, faults),
     emptyEpoch: emptyEpochOf(durableRecords),
     holdsLock: world.broker.holder === id,
+    isMember: master === null ? undefined : isMember || master.node === id,
     isVoter: voters.some((voter) => voter.node === id && voter.store === store),
     queue: queueOf(id, world),
     lastSeenMs: isMember ? master.machine.view.member(world.now, id).lastSeenMs : null,

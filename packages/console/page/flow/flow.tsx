@@ -44,7 +44,7 @@ export function FlowDiagram({ view, disconnected = [], brokerLabel = 'RabbitMQ',
       <Wires layout={layout} disconnected={disconnected} />
       {master === null ? (
         <div class="flow-box flow-node flow-master" style={placed(layout.masterPoint)}>
-          No master
+          {view.closed === undefined ? 'Master unknown' : 'No master'}
         </div>
       ) : (
         box(master)
@@ -115,7 +115,7 @@ function NodeBox({ node, at }: NodeBoxProps) {
       </span>
       <small>
         {word}
-        {!node.isVoter && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
+        {node.isVoter === false && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
         {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
         <span class="flow-wide">
           {leadership !== null && leadership !== node.id && ` · ${leadership}`} · epoch {count(positionsOf(node).epoch)}{' '}

@@ -31,7 +31,16 @@ export interface Segment extends SeqRange {
 /** The part of a node that its lane shows. */
 export type Lane = Pick<
   NodeView,
-  'first' | 'applied' | 'commit' | 'buffered' | 'truncated' | 'isCatchingUp' | 'foreignLog' | 'differsAt'
+  | 'first'
+  | 'applied'
+  | 'commit'
+  | 'buffered'
+  | 'truncated'
+  | 'isCatchingUp'
+  | 'foreignLog'
+  | 'differsAt'
+  | 'hasReported'
+  | 'acked'
 >;
 
 /**
@@ -75,14 +84,22 @@ function startsOf(
   return [...new Set([shown.from, ...inside])].sort((a, b) => a - b);
 }
 
-/** Returns the state of a cell, or null if the node has trimmed the seq or the log has not reached it. */
+/**
+ * Returns the state of a cell. It is null if the node has trimmed the seq, if the log has not reached it, or
+ * if the node's position is unknown.
+ */
 export function stateOf(lane: Lane, head: number, seq: number): CellState | null {
-  if (seq < lane.first) return null;
+  if (seq < lane.first || !isPositionKnown(lane)) return null;
   if (seq <= lane.applied) return stateOfHeld(lane, seq);
   if (lane.buffered.some((range) => contains(range, seq))) return 'buffered';
   if (lane.truncated !== null && contains(lane.truncated, seq)) return 'cut';
   if (seq > head) return null;
   return lane.isCatchingUp ? 'fetching' : 'missing';
+}
+
+/** Returns false for a node that cannot be read, and that the master has no ack from. */
+export function isPositionKnown({ hasReported, acked }: Lane): boolean {
+  return hasReported !== false || acked !== undefined;
 }
 
 function stateOfHeld({ commit, foreignLog, differsAt }: Lane, seq: number): CellState {

@@ -9,7 +9,7 @@ import { count, timestamp } from '../format';
 import { linkTo } from '../messages/address';
 import { History } from '../parts/history';
 import { useConsole } from '../state/console-state';
-import { type CellState, stateOf } from './cells';
+import { type CellState, isPositionKnown, stateOf } from './cells';
 import type { LaneState } from './lane-state';
 
 interface InspectorProps {
@@ -36,13 +36,14 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
   const cell = selected.value;
   const node = nodes.find(({ id }) => id === cell?.node);
   // A former master's entries can remain on some nodes while the present master has none.
-  const isEmpty = view.head === 0 && nodes.every(({ applied }) => !applied);
+  const isEmpty = view.quorum !== null && view.head === 0 && nodes.every(({ applied }) => !applied);
   if (cell === null || node === undefined) return <p class="inspector empty">{isEmpty ? EMPTY : HINT}</p>;
   const { seq } = cell;
   // Reading the signal subscribes to it, so the component renders again when the entry has been fetched.
   lanes.fetched.value;
   const entry = lanes.known(node, seq);
   const state = stateOf(node, view.head, seq);
+  const stateless = isPositionKnown(node) ? 'has no entry here' : 'may or may not hold it';
   const isBrowsable = source.reader !== undefined && (state === 'committed' || state === 'held');
   return (
     <div class="inspector" aria-live="polite" aria-atomic="true">
@@ -56,7 +57,7 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
             `#${count(seq)}`
           )}
         </b>{' '}
-        <bdi>{capitalLabel(node.id)}</bdi> {state === null ? 'has no entry here' : WORDS[state]}
+        <bdi>{capitalLabel(node.id)}</bdi> {state === null ? stateless : WORDS[state]}
         {entry !== undefined && (
           <span class="quiet">
             {' '}

@@ -6,8 +6,8 @@ import { type ReadonlySignal, signal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import type { Entry } from '#console/model/source';
 import type { ClusterView, NodeView } from '#console/model/view';
+import { isLost } from '../messages/reads/replicas';
 import { type ConsoleState, useConsole } from '../state/console-state';
-import { isShownActive } from '../state/node-states';
 import { throughput } from '../state/samples';
 import { EntryCache } from './entry-cache';
 import { Stage } from './stage';
@@ -24,7 +24,8 @@ export class LaneState {
   private readonly cache: EntryCache;
   private readonly fetchCount = signal(0);
   private atMs = 0;
-  private log: string | null = null;
+  /** Identifies the log and the nodes that can be read, as they were when the cache was filled. */
+  private sources = '';
 
   constructor(private readonly state: ConsoleState) {
     this.stage = new Stage({
@@ -44,9 +45,11 @@ export class LaneState {
 
   /** Passes a new view to the stage. */
   show(nodes: readonly NodeView[], view: ClusterView, perSecond: number): void {
+    // A node that was away may be back with other entries, and a read of it may have failed meanwhile.
+    const sources = JSON.stringify([view.log, nodes.map((node) => [node.id, node.foreignLog, isLost(node)])]);
     // A clock that goes back means that a simulation was rewound or restarted, and may take another course.
-    if (view.atMs < this.atMs || view.log !== this.log) this.cache.clear();
-    this.log = view.log;
+    if (view.atMs < this.atMs || sources !== this.sources) this.cache.clear();
+    this.sources = sources;
     this.atMs = view.atMs;
     this.stage.show(nodes, view, perSecond);
   }
@@ -56,7 +59,8 @@ export class LaneState {
    */
   known(node: NodeView, seq: number): Entry | undefined {
     // The lab can read the disk of any node, even a stopped one.
-    return isShownActive(node) || this.state.source.kind === 'lab' ? this.cache.get(node, seq) : undefined;
+    const isReadable = this.state.source.kind === 'lab' || (node.hasReported !== false && !this.state.isOutdated);
+    return isReadable ? this.cache.get(node, seq) : undefined;
   }
 
   private get isSlowEnoughToRead(): boolean {

@@ -56,7 +56,7 @@ export function Lanes({ view }: { readonly view: ClusterView }) {
       </div>
       <Inspector nodes={nodes} view={view} lanes={lanes} />
       <Legend />
-      <PositionsTable nodes={nodes} head={view.head} />
+      <PositionsTable nodes={nodes} head={view.quorum === null ? null : view.head} />
     </Panel>
   );
 }

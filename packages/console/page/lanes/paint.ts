@@ -7,7 +7,7 @@
  */
 import type { Entry } from '#console/model/source';
 import { count } from '../format';
-import { type CellState, type Lane, type Segment, segmentsOf } from './cells';
+import { type CellState, isPositionKnown, type Lane, type Segment, segmentsOf } from './cells';
 import { seqAt, shownRange, tickStep, type Window, xOf } from './window';
 
 export const ROW_HEIGHT = 34;
@@ -95,9 +95,16 @@ export function paint(brush: Brush, scene: Scene, palette: Palette): void {
     paintTruncationMark(brush, scene, { rowIndex, row }, palette);
     paintEmptyEpoch(brush, scene, { rowIndex, row }, palette);
     brush.globalAlpha = 1;
+    if (!isPositionKnown(row)) paintUnknown(brush, rowIndex, palette);
   }
   paintAxis(brush, scene, palette);
   if (cell !== null) paintFocus(brush, scene, cell, palette);
+}
+
+/** Labels an empty lane, which would otherwise look like an empty log. */
+function paintUnknown(brush: Brush, rowIndex: number, palette: Palette): void {
+  brush.fillStyle = palette.quiet;
+  brush.fillText('unknown', 3, (rowIndex + 0.5) * ROW_HEIGHT + 0.5);
 }
 
 function paintSegment(

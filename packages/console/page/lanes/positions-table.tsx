@@ -1,12 +1,13 @@
 /** Shows the lanes' positions as a table, for screen readers and for anyone who wants the numbers. */
 import type { NodeView } from '#console/model/view';
-import { count, range, ranges } from '../format';
+import { count, ranges } from '../format';
 import { appearanceOf, positionsOf } from '../state/node-states';
-import { missingOf } from './cells';
+import { isPositionKnown, missingOf } from './cells';
 
 interface PositionsTableProps {
   readonly nodes: readonly NodeView[];
-  readonly head: number;
+  /** The master's head, or null if no master reports. */
+  readonly head: number | null;
 }
 
 export function PositionsTable({ nodes, head }: PositionsTableProps) {
@@ -36,9 +37,9 @@ export function PositionsTable({ nodes, head }: PositionsTableProps) {
                 <td>{appearanceOf(node).word}</td>
                 <td class="number-cell">{count(positionsOf(node).applied)}</td>
                 <td class="number-cell">{count(positionsOf(node).commit)}</td>
-                <td>{ranges(missingOf(node, head))}</td>
-                <td>{ranges(node.buffered)}</td>
-                <td>{node.truncated === null ? 'none' : range(node.truncated)}</td>
+                <td>{head === null || !isPositionKnown(node) ? '–' : ranges(missingOf(node, head))}</td>
+                <td>{node.hasReported === false ? '–' : ranges(node.buffered)}</td>
+                <td>{node.hasReported === false ? '–' : ranges(node.truncated === null ? [] : [node.truncated])}</td>
               </tr>
             ))}
           </tbody>

@@ -49,6 +49,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const top = rows[0]?.seq ?? from;
   const isSearching = hasSearchText && page?.progress !== 1 && !isCancelled && refusal === undefined;
   const followStatus = isFollowing ? 'Following the log' : 'Paused';
+  const status = hasSearchText ? searchStatus(page) : followStatus;
   const showNewer = (): Promise<boolean> =>
     state.act(async (source) => {
       const reader = readerOf(source, node, new AbortController().signal);
@@ -67,7 +68,7 @@ export function Listing({ view, node, address }: ListingProps) {
         </button>
         <p class="quiet" role="status">
           {isCancelled && 'Cancelled. '}
-          {hasSearchText ? searchStatus(page) : followStatus}
+          {state.isOutdated ? 'Not updated without a connection' : status}
         </p>
         {isSearching && <progress aria-label="Search progress" value={page?.progress ?? 0} />}
         {!hasSearchText && (

@@ -39,7 +39,7 @@ export function Messages({ view }: { readonly view: ClusterView }) {
       <Toolbar head={view.head} address={address instanceof Refusal ? {} : address} />
       {lost.length > 0 && (
         <p class="messages-note" role="status">
-          No contact with {list(lost.map(nodeLabel))}. “Held by” shows the last known state.
+          No contact with {list(lost.map(nodeLabel))}. “Held by” shows only what is known.
         </p>
       )}
       {node?.id !== view.master && (

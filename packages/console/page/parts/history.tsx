@@ -43,7 +43,9 @@ const POLL_MS = 700;
  * null if the master has no record of the entry's history, and the reason as a string if it cannot be read.
  */
 function useHistory(seq: number, nodeCount: number): Biography | string | null | undefined {
-  const { source } = useConsole();
+  const { source, view } = useConsole();
+  // Only the master has histories, so another master, or none, gives another answer.
+  const master = `${view.value?.master} ${view.value?.epoch}`;
   const [found, setFound] = useState<{ readonly seq: number; readonly history: Biography | string | null }>();
   useEffect(() => {
     let isCancelled = false;
@@ -60,7 +62,7 @@ function useHistory(seq: number, nodeCount: number): Biography | string | null |
       isCancelled = true;
       clearTimeout(timer);
     };
-  }, [source, seq, nodeCount]);
+  }, [source, seq, nodeCount, master]);
   return found?.seq === seq ? found.history : undefined;
 }
 

@@ -11,7 +11,7 @@ export function announcements(before: ClusterView, after: ClusterView): readonly
   const changes: string[] = [];
   if (before.master !== after.master)
     changes.push(after.master === null ? 'No node leads the log.' : `${capitalLabel(after.master)} leads the log.`);
-  if (before.closed?.reason !== after.closed?.reason)
+  if (after.closed !== undefined && (before.closed === undefined || before.closed?.reason !== after.closed?.reason))
     changes.push(after.closed === null ? 'Appends are accepted.' : `Appends are refused: ${after.closed.detail}`);
   for (const { id, state } of after.nodes) {
     const former = before.nodes.find((node) => node.id === id);

@@ -1,9 +1,9 @@
 /** Builds the summary's headline, which says whether appends are accepted and gives a short explanation. */
 
 import { capitalLabel, nodeLabel } from '#console/model/node-label';
-import type { ClusterView, NodeState } from '#console/model/view';
+import type { Closed, ClusterView, NodeState } from '#console/model/view';
 import { count, list } from '../format';
-import type { Tone } from './node-states';
+import { membersOf, type Tone } from './node-states';
 
 interface Headline {
   readonly tone: Tone;
@@ -28,35 +28,63 @@ const STATE_PHRASES: Readonly<Record<NodeState, string | null>> = {
   foreign: 'holds another log',
   differs: 'has a divergent log',
   unreachable: 'is unreachable',
+  unreported: null,
   stopped: 'is stopped',
 };
 
 /** Nodes in these states acknowledge nothing. */
 const ABSENT: readonly NodeState[] = ['Suspected', 'Unhealthy', 'unreachable', 'stopped'];
 
-export function headline({ closed, nodes, master, quorum }: ClusterView): Headline {
-  if (closed !== null) {
-    // The log refuses appends, and `closed` says why.
-    const { reason, missing, detail } = closed;
-    // The quorum also fails if enough nodes are up, but too few of them have a vote.
-    const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;
-    const lacksNodes = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
-    const trouble = nodes.find(({ id }) => id === master)?.trouble ?? null;
-    // A master without a broker connection hears from no node, although all nodes may be up. The master's own
-    // trouble is then the better explanation.
-    if (lacksNodes && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };
-    const why = lacksNodes ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Reads still work.` : detail;
-    return { tone: 'bad', text: 'No appends accepted', reason: why };
-  }
+export function headline(view: ClusterView): Headline {
+  const { closed, master } = view;
+  if (closed === undefined) return { tone: 'idle', text: 'State unknown', reason: whyUnknown(view) };
+  if (closed !== null) return { tone: 'bad', text: 'No appends accepted', reason: whyRefused(closed, view) };
   if (master === null) return { tone: 'busy', text: 'No master', reason: 'No node leads the log at the moment.' };
+  const trouble = whyDegraded(view);
+  const reason = [trouble ?? whoIsUp(view), ...remarksOn(view)].join(' ');
+  return trouble === null
+    ? { tone: 'good', text: 'Accepts appends', reason }
+    : { tone: 'warning', text: 'Accepts appends, degraded', reason };
+}
+
+function whyUnknown({ master }: ClusterView): string {
+  return master === null
+    ? 'No node that this page can read has a connection to the broker.'
+    : `${capitalLabel(master)} was heard as the master lately, but this page cannot read its state.`;
+}
+
+function whyRefused({ reason, missing, detail }: Closed, { quorum }: ClusterView): string {
+  // The quorum also fails if enough nodes are up, but too few of them have a vote.
+  const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;
+  const lacksNodes = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
+  return lacksNodes ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Reads still work.` : detail;
+}
+
+/** Returns what is wrong with a log that accepts appends, or null if nothing is. */
+function whyDegraded({ nodes, master }: ClusterView): string | null {
   const troubled = nodes.filter(({ state }) => STATE_PHRASES[state] !== null);
   if (troubled.length === 0) {
-    const up = nodes.filter(({ state }) => state !== 'removed').length;
-    return { tone: 'good', text: 'Accepts appends', reason: up === 1 ? 'One node.' : `All ${count(up)} nodes are up.` };
+    // The master's own status decides, so that the headline agrees with its `/health`.
+    const leader = nodes.find(({ id }) => id === master);
+    return leader?.state === 'degraded' ? (leader.trouble ?? 'The master reports that the log is degraded.') : null;
   }
   const troubles = list(
     troubled.map(({ id, state }, at) => `${at === 0 ? capitalLabel(id) : nodeLabel(id)} ${STATE_PHRASES[state]}`),
   );
-  const effect = troubled.some(({ state }) => ABSENT.includes(state)) ? ' Appends that need every node wait.' : '';
-  return { tone: 'warning', text: 'Accepts appends, degraded', reason: `${troubles}.${effect}` };
+  const isMemberAbsent = troubled.some(({ state, isMember }) => ABSENT.includes(state) && isMember !== false);
+  return `${troubles}.${isMemberAbsent ? ' Appends that need every node wait.' : ''}`;
+}
+
+function whoIsUp(view: ClusterView): string {
+  const up = membersOf(view).length;
+  if (view.nodes.some(({ state }) => state === 'unreported')) return `The master counts ${count(up)} nodes as up.`;
+  return up === 1 ? 'One node.' : `All ${count(up)} nodes are up.`;
+}
+
+/** Returns a sentence for each node that does not degrade the log, but is not simply up either. */
+function remarksOn({ nodes }: ClusterView): readonly string[] {
+  return nodes.flatMap(({ id, state }) => {
+    if (state === 'removed') return `${capitalLabel(id)} was removed.`;
+    return state === 'unreported' ? `This page cannot read ${nodeLabel(id)}.` : [];
+  });
 }

@@ -21,6 +21,7 @@ export const STATES: Readonly<Record<NodeState, { readonly word: string; readonl
   differs: { word: 'Log differs', tone: 'odd' },
   removed: { word: 'Removed', tone: 'idle' },
   unreachable: { word: 'Unreachable', tone: 'bad' },
+  unreported: { word: 'Unknown', tone: 'idle' },
   stopped: { word: 'Stopped', tone: 'idle' },
 };
 
@@ -34,11 +35,12 @@ export function appearanceOf({ state, injected = null }: NodeView): (typeof STAT
 }
 
 /**
- * Returns whether the node is an elected master or a candidate. Returns null for a secondary or a standby,
- * and for a recovering master if `isElected` is unknown.
+ * Returns whether the node is an elected master or a candidate. Returns null for a secondary, a standby or
+ * a silent node, and for a recovering master if `isElected` is unknown.
  */
-export function leadershipOf({ role, state, isElected }: NodeView): 'master' | 'candidate' | null {
-  if (role !== 'master' || state === 'standby') return null;
+export function leadershipOf(node: NodeView): 'master' | 'candidate' | null {
+  const { role, state, isElected } = node;
+  if (role !== 'master' || state === 'standby' || !isShownActive(node)) return null;
   if (isElected === undefined) return state === 'recovering' ? null : 'master';
   return isElected ? 'master' : 'candidate';
 }
@@ -51,7 +53,22 @@ export function leadershipOf({ role, state, isElected }: NodeView): 'master' | '
  */
 export function isShownActive({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
   if (state === 'Unhealthy') return lastSeenMs !== null;
-  return state !== 'unreachable' && state !== 'stopped' && state !== 'removed' && state !== 'Unknown';
+  return !SILENT.includes(state);
+}
+
+const SILENT: readonly NodeState[] = ['unreachable', 'unreported', 'stopped', 'removed', 'Unknown'];
+
+/** Returns the sorted ids of the nodes that count towards a write concern. */
+export function membersOf({ nodes }: Pick<ClusterView, 'nodes'>): readonly string[] {
+  return inOrder(nodes.filter(({ isMember, state }) => isMember ?? state !== 'removed')).map(({ id }) => id);
+}
+
+/**
+ * Returns the view to show once the connection is lost. The positions stay as a record of the past, but the
+ * nodes' states and the acceptance of appends may have changed since, and are unknown.
+ */
+export function outdated(view: ClusterView): ClusterView {
+  return { ...view, closed: undefined, nodes: view.nodes.map((node) => ({ ...node, state: 'unreported' })) };
 }
 
 /** Sorts nodes by name, comparing digits as numbers. The panels thus use one order, whichever node leads. */
@@ -60,8 +77,8 @@ export function inOrder(nodes: readonly NodeView[]): readonly NodeView[] {
 }
 
 /**
- * Returns the node's positions for display, with null for an unknown value. For a node that has never
- * reported, only its last ack at the master can be known.
+ * Returns the node's positions for display, with null for an unknown value. For a node that cannot be
+ * read, only its last ack at the master can be known.
  */
 export function positionsOf(node: NodeView): Readonly<Record<'applied' | 'commit' | 'epoch', number | null>> {
   const { applied, commit, epoch, acked = null } = node;
@@ -70,11 +87,11 @@ export function positionsOf(node: NodeView): Readonly<Record<'applied' | 'commit
 
 /**
  * Returns the number of entries that the node lacks, judged by its last known position. Returns null if that
- * position is unknown, if there is no master, or if the node holds another log.
+ * position is unknown, if no master reports, or if the node holds another log.
  */
-export function lagOf(node: NodeView, { master, head }: Pick<ClusterView, 'master' | 'head'>): number | null {
-  if (master === null || positionsOf(node).applied === null) return null;
-  if (node.foreignLog !== null) return null;
+export function lagOf(node: NodeView, { master, quorum, head }: ClusterView): number | null {
+  if (master === null || quorum === null || positionsOf(node).applied === null) return null;
+  if (node.foreignLog !== null || node.state === 'removed') return null;
   const wasNeverSeen = node.lastSeenMs === null && node.epoch === 0 && node.applied === 0;
   if (wasNeverSeen && head > 0) return null;
   // Under load, the node's own report (`applied`) is older than the master's, which supplies `head` and

@@ -6,7 +6,7 @@
  */
 import type { AnsweredAppends, ClusterView } from '#console/model/view';
 import { LATENCY_BOUNDS_MS } from '#console/model/view';
-import { lagOf } from './node-states';
+import { lagOf, positionsOf } from './node-states';
 
 export const SAMPLE_MS = 1000;
 /** The number of samples that are kept, which covers about five minutes. */
@@ -18,8 +18,9 @@ const RATE_SAMPLES = 2;
 
 export interface Sample {
   readonly atMs: number;
-  readonly head: number;
-  /** The applied seq of each node whose state is neither `unreachable` nor `stopped`. */
+  /** The master's head, or null if no master reported. */
+  readonly head: number | null;
+  /** The applied seq of each running node whose position is known. */
   readonly applied: ReadonlyMap<string, number>;
   /** The lag of each node, including the stopped ones. Null means that the lag is unknown. */
   readonly lags: ReadonlyMap<string, number | null>;
@@ -41,10 +42,13 @@ export function addSample(samples: readonly Sample[], view: ClusterView): readon
   return [...samples.slice(1 - SAMPLES_MAX), sample];
 }
 
-function sampleOf({ atMs, master, head, nodes, answered }: ClusterView): Sample {
-  const known = nodes.filter(({ state }) => state !== 'unreachable' && state !== 'stopped');
-  const lags = new Map(nodes.map((node) => [node.id, lagOf(node, { master, head })]));
-  return { atMs, head, lags, applied: new Map(known.map(({ id, applied }) => [id, applied])), answered };
+function sampleOf(view: ClusterView): Sample {
+  const { atMs, quorum, nodes, answered } = view;
+  const running = nodes.filter(({ state }) => state !== 'unreachable' && state !== 'stopped');
+  const known = running.filter((node) => positionsOf(node).applied !== null);
+  const applied = new Map(known.map((node) => [node.id, node.applied]));
+  const lags = new Map(nodes.map((node) => [node.id, lagOf(node, view)]));
+  return { atMs, head: quorum === null ? null : view.head, lags, applied, answered };
 }
 
 /** Returns the time of each sample, in seconds of the source's clock. */

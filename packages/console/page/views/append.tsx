@@ -10,13 +10,13 @@ import { Acks } from '../parts/acks';
 import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
-import { inOrder, type Tone } from '../state/node-states';
+import { membersOf, type Tone } from '../state/node-states';
 import { progressOf, type SentAppend, waitsFor } from '../state/sent-append';
 import { AppendForm } from './append-form';
 
 export function Append({ view }: { readonly view: ClusterView }) {
   const { sent } = useConsole();
-  const nodes = inOrder(view.nodes.filter(({ state }) => state !== 'removed')).map(({ id }) => id);
+  const nodes = membersOf(view);
   return (
     <Panel title="Append" area="area-append">
       <AppendForm view={view} nodes={nodes.length} />

@@ -73,10 +73,12 @@ function isDisturbed({ state, isPaused, faults }: NodeView): boolean {
 
 type Source = ReturnType<typeof useConsole>['source'];
 
-async function healNode(source: Source, { id, state, isPaused, faults }: NodeView): Promise<void> {
+async function healNode(source: Source, { id, role, state, isPaused, faults }: NodeView): Promise<void> {
   if (isPaused === true) await source.setPaused(id, false);
   if (state === 'stopped') await source.start(id);
   else if (faults !== null) await source.setFaults(id, NO_FAULTS);
+  // A paused process could not report whether it has faults, or takes any. Those that remain show up now.
+  else if (role === 'secondary') await Promise.allSettled([source.setFaults(id, NO_FAULTS)]);
 }
 
 function NodeControls({ node }: { readonly node: NodeView }) {

@@ -22,7 +22,7 @@ export function Exposure({ view: { exposure, head } }: { readonly view: ClusterV
       }
     >
       {exposure === null ? (
-        <p class="empty">Only the master knows this, and there is no master.</p>
+        <p class="empty">Only the master knows this, and no master reports.</p>
       ) : (
         <dl class="exposed">
           <Exposed name="On the master only" entries={last(exposure.masterOnly)} />

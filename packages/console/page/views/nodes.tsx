@@ -68,7 +68,7 @@ function Tags({ node, isMaster }: { readonly node: NodeView; readonly isMaster: 
   return (
     <span class="tags">
       {node.holdsLock && !isMaster && <span class="tag">Lock</span>}
-      {!node.isVoter && <span class="tag">No vote</span>}
+      {node.isVoter === false && <span class="tag">No vote</span>}
       {node.isPaused === true && <span class="tag tag-warning">Paused</span>}
       {hasFaults(node) && <span class="tag tag-warning">Faults</span>}
     </span>
@@ -82,13 +82,16 @@ function hasFaults({ faults }: NodeView): boolean {
 /**
  * Returns the most important sentence about the node. Every node gets one, so that cards keep their height.
  */
-function noteOf(node: NodeView, { head, master }: ClusterView): string {
+function noteOf(node: NodeView, { head, master, closed }: ClusterView): string {
   if (node.trouble !== null) return node.trouble;
   if (node.foreignLog !== null) return `It holds the log ${node.foreignLog}.`;
   // `differsAt` is 0 while the first differing entry is still being located.
   if (node.differsAt !== null && node.differsAt > 0) return `Its log differs from seq ${count(node.differsAt)} on.`;
   if (node.isCatchingUp) return `Catching up: ${count(Math.max(0, head - node.applied))} entries to fetch.`;
+  if (node.state === 'removed') return 'It is no longer a member of the log.';
+  if (node.state === 'unreported') return 'This page cannot read its state.';
   if (node.id === master) return node.holdsLock ? 'Leads the log and holds its lock.' : 'Leads the log.';
+  if (closed === undefined) return 'It is not known when the master last saw it.';
   if (master === null) return 'No master is in contact with it.';
   if (node.lastSeenMs === null) return 'Not seen by the master yet.';
   return node.lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(node.lastSeenMs)} ago.`;

@@ -7,13 +7,15 @@ import { count, rate } from '../format';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
 import { headline } from '../state/headline';
+import { membersOf } from '../state/node-states';
 import { throughput } from '../state/samples';
 
 export function Summary({ view }: { readonly view: ClusterView }) {
   const { tone, text, reason } = headline(view);
   const perSecond = throughput(useConsole().samples.value).at(-1) ?? null;
-  // `quorum` is null if no master reports, and the number of waiting appends is then unknown too.
   const { quorum, exposure } = view;
+  // `quorum` is null if no master reports. Another node's figures may be too low.
+  const fromMaster = (value: number) => count(quorum === null ? null : value);
   return (
     <section class="summary" aria-label="Summary">
       <div class="verdict">
@@ -26,25 +28,21 @@ export function Summary({ view }: { readonly view: ClusterView }) {
         </p>
       </div>
       <dl class="figures figures-large">
-        <Figure name="Head" means="The newest entry" value={count(view.head)} />
-        <Figure name="Commit" means="A majority holds every entry up to this one" value={count(view.commit)} />
+        <Figure name="Head" means="The newest entry" value={fromMaster(view.head)} />
+        <Figure name="Commit" means="A majority holds every entry up to this one" value={fromMaster(view.commit)} />
         <Figure name="Entries/s" means="New entries per second" value={perSecond === null ? '–' : rate(perSecond)} />
-        <Figure name="Epoch" means="Grows with every change of master" value={count(view.epoch)} />
+        <Figure name="Epoch" means="Grows with every change of master" value={fromMaster(view.epoch)} />
         <Figure
           name="Nodes up"
           means="Appends need a majority of them"
-          value={quorum === null ? '–' : `${quorum.alive}/${view.nodes.length}`}
+          value={quorum === null ? '–' : `${quorum.alive}/${membersOf(view).length}`}
         />
         <Figure
           name="Uncommitted"
           means="Entries that a majority does not hold yet"
           value={exposure === null ? '–' : count(exposure.belowMajority)}
         />
-        <Figure
-          name="Waiting"
-          means="Appends that are not answered yet"
-          value={count(quorum === null ? null : view.waitingCount)}
-        />
+        <Figure name="Waiting" means="Appends that are not answered yet" value={fromMaster(view.waitingCount)} />
       </dl>
     </section>
   );

@@ -8,9 +8,8 @@ import type { ClusterView, WaitingAppend } from '#console/model/view';
 import { count, duration, list } from '../format';
 import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
-import { useConsole } from '../state/console-state';
 import { hasNode } from '../state/has-node';
-import { inOrder } from '../state/node-states';
+import { membersOf } from '../state/node-states';
 import { waitsFor } from '../state/sent-append';
 
 /** An append counts as blocked once it has waited this long. A shorter wait is normal, and is not listed. */
@@ -19,10 +18,10 @@ const BLOCKED_MS = 200;
 export function Waiting({ view }: { readonly view: ClusterView }) {
   const { waitingCount, atMs } = view;
   const waiting = view.waiting.filter(({ sinceMs }) => atMs - sinceMs >= BLOCKED_MS);
-  const nodes = inOrder(view.nodes.filter(({ state }) => state !== 'removed')).map(({ id }) => id);
+  const nodes = membersOf(view);
   // `view.waiting` lists only the appends that have waited longest, while `waitingCount` counts all of them.
   const others = waitingCount - view.waiting.length;
-  if (waiting.length === 0 && view.closed === null) return null;
+  if (waiting.length === 0 && !view.closed) return null;
   return (
     <Panel
       title="Blocked and refused"
@@ -81,7 +80,7 @@ function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
  * rule and what would end the refusal. The rule links to its explanation only if a node serves the page.
  */
 function Availability({ view: { closed, quorum } }: { readonly view: ClusterView }) {
-  if (useConsole().isOutdated)
+  if (closed === undefined)
     return (
       <p class="gate tone-idle">
         <StateMark tone="idle" />

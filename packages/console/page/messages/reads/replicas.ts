@@ -2,17 +2,19 @@
 import type { Entry } from '#console/model/log-reader';
 import type { ClusterView, NodeView } from '#console/model/view';
 
-/** Returns whether the node is out of contact, so that its positions may be only the last known ones. */
-export function isLost({ state }: NodeView): boolean {
-  return ['unreachable', 'stopped', 'Unhealthy', 'Unknown'].includes(state);
+/** Returns whether the node is out of contact, so that its positions are unknown or out of date. */
+export function isLost({ state, hasReported }: NodeView): boolean {
+  return hasReported === false || ['unreachable', 'stopped', 'Unhealthy', 'Unknown'].includes(state);
 }
 
 /**
- * Returns the master, or else the most advanced node. Nodes that are out of contact, hold another log or have
- * diverged are skipped. Returns undefined if no node is left.
+ * Returns the master, or else the most advanced node. Nodes that are out of contact, hold another log, have
+ * diverged or were removed are skipped. Returns undefined if no node is left.
  */
 export function nodeToRead({ nodes, master }: ClusterView): NodeView | undefined {
-  const usable = nodes.filter((node) => !isLost(node) && node.foreignLog === null && node.differsAt === null);
+  const usable = nodes.filter(
+    (node) => !isLost(node) && node.foreignLog === null && node.differsAt === null && node.state !== 'removed',
+  );
   return (
     usable.find(({ id }) => id === master) ?? usable.sort((a, b) => b.commit - a.commit || b.applied - a.applied)[0]
   );

@@ -1,10 +1,12 @@
 import { clusterView } from '#console/live/cluster-view';
 import { withEvent } from '#console/live/known-state';
 import type { NodeState } from '#console/model/view';
-import { isShownActive, positionsOf } from '#console/page/state/node-states';
+import { headline } from '#console/page/state/headline';
+import { isShownActive, membersOf, positionsOf } from '#console/page/state/node-states';
 import { knownState, masterReport, memberReport, RECEIVED_MS, secondaryReport } from './reports';
 
-const LIVE = { receivedMs: RECEIVED_MS, isLost: false };
+const LIVE = { receivedMs: RECEIVED_MS };
+const alone = (id, said = {}) => ({ report: secondaryReport(id, { leader: null, ...said }), ...LIVE });
 const nodeIn = (known: ReturnType<typeof knownState>, id: string) =>
   clusterView(known, RECEIVED_MS).nodes.find((node) => node.id === id);
 
@@ -37,26 +39,55 @@ test('an append and its copy are one row', () => {
   expect(view).toMatchObject({ waiting: [wait(5, RECEIVED_MS - 900), wait(6, RECEIVED_MS - 800)], waitingCount: 60 });
 });
 
-test('a master that dies leads no more, keeps its positions, and nothing is appended', () => {
-  const known = withEvent(knownState(), { from: 'secondary-1', nodes: { master: null } }, RECEIVED_MS);
-  const view = clusterView(known, RECEIVED_MS);
-  expect(view).toMatchObject({ master: null, head: 4, exposure: null, closed: { reason: 'no-master' } });
-  expect(view.nodes[0]).toMatchObject({
-    id: 'master',
-    role: 'master',
-    state: 'unreachable',
-    applied: 4,
-    isVoter: true,
+test('nothing is remembered of a master that has died', () => {
+  const unheard = { leader: null, fixedMasters: ['master'] };
+  const nodes = { master: null, 'secondary-1': unheard, 'secondary-2': unheard };
+  const view = clusterView(withEvent(knownState(), { from: 'secondary-1', nodes }, RECEIVED_MS), RECEIVED_MS);
+  expect(view).toMatchObject({ master: null, quorum: null, exposure: null, closed: { reason: 'no-master' } });
+  expect(view.nodes[0]).toMatchObject({ id: 'master', role: 'master', state: 'unreachable', isVoter: undefined });
+  expect(positionsOf(view.nodes[0])).toEqual({ applied: null, commit: null, epoch: null });
+});
+
+test('without a master, a node that could not be asked is unknown, and so is every vote', () => {
+  const { nodes } = clusterView({ ...knownState(), nodes: { 'secondary-1': alone('secondary-1') } }, RECEIVED_MS);
+  expect(nodes.map(({ state, isVoter }) => [state, isVoter])).toEqual([
+    ['unreported', undefined],
+    ['Healthy', undefined],
+    ['unreported', undefined],
+  ]);
+});
+
+test('a master that is heard but cannot be read may or may not accept appends, unless it is stopped', () => {
+  const known = knownState({ master: null });
+  expect(clusterView(known, RECEIVED_MS)).toMatchObject({ master: 'master', closed: undefined, quorum: null });
+  const stopped = { ...known, launched: [{ id: 'master', state: 'stopped' }] };
+  expect(clusterView(stopped, RECEIVED_MS)).toMatchObject({ master: null, closed: { reason: 'no-master' } });
+});
+
+test('a node without a broker cannot tell whether there is a master', () => {
+  const nodes = { 'secondary-1': alone('secondary-1', { status: 'disconnected' }) };
+  expect(clusterView({ ...knownState(), nodes }, RECEIVED_MS)).toMatchObject({ master: null, closed: undefined });
+});
+
+test('a deposed master that has not noticed does not stand in for a successor that cannot be read', () => {
+  const follower = alone('secondary-1', { epoch: 3, leader: { node: 'secondary-2', httpUrl: '' } });
+  const view = clusterView(knownState({ 'secondary-1': follower, 'secondary-2': null }), RECEIVED_MS);
+  expect(view).toMatchObject({ master: 'secondary-2', closed: undefined });
+});
+
+test('a member that the master hears, but the page cannot read, does not degrade the log', () => {
+  expect(headline(clusterView(knownState({ 'secondary-2': null }), RECEIVED_MS))).toMatchObject({
+    text: 'Accepts appends',
+    reason: 'The master counts 3 nodes as up. This page cannot read secondary-2.',
   });
 });
 
-test('of a node that a new master has never heard, what it said itself counts', () => {
+test('a node that a new master has never heard keeps its vote, and has no known position', () => {
   const unheard = memberReport('secondary-2', { status: 'Unknown', acked: 0, heardMs: null, isVoter: false });
-  const known = knownState({
-    master: { report: masterReport({ members: [unheard] }), ...LIVE },
-    'secondary-2': { report: secondaryReport('secondary-2'), ...LIVE, isLost: true },
-  });
-  expect(nodeIn(known, 'secondary-2')).toMatchObject({ state: 'Unknown', applied: 4, isVoter: true, lastSeenMs: null });
+  const known = knownState({ master: { report: masterReport({ members: [unheard] }), ...LIVE }, 'secondary-2': null });
+  const node = nodeIn(known, 'secondary-2');
+  expect(node).toMatchObject({ state: 'Unknown', isVoter: true, lastSeenMs: null });
+  expect(positionsOf(node).applied).toBeNull();
 });
 
 test('an Unhealthy member is shown as silent only if the master has never heard it', () => {
@@ -77,7 +108,7 @@ test('one that was cut off does not lead while another is elected in a later epo
 });
 
 test.each<[what: string, known: ReturnType<typeof knownState>, state: NodeState]>([
-  ['that cannot be read, before its master misses it', knownState({ 'secondary-2': null }), 'unreachable'],
+  ['that cannot be read, before its master misses it', knownState({ 'secondary-2': null }), 'unreported'],
   [
     'that cannot be read and is not heard',
     knownState({
@@ -115,7 +146,7 @@ test('a node with another log is shown with it, and a removed one only while it 
   const master = masterReport({ foreign: [{ id: 'stray', log: 'bbbb' }], nodes: ['master', 'secondary-1'] });
   const removed = secondaryReport('secondary-2', { status: 'removed' });
   const known = knownState({ master: { report: master, ...LIVE }, 'secondary-2': { report: removed, ...LIVE } });
-  expect(nodeIn(known, 'stray')).toMatchObject({ foreignLog: 'bbbb', state: 'unreachable' });
+  expect(nodeIn(known, 'stray')).toMatchObject({ foreignLog: 'bbbb', state: 'foreign' });
   expect(nodeIn(known, 'secondary-2')?.state).toBe('removed');
   expect(nodeIn({ ...known, nodes: { ...known.nodes, 'secondary-2': null } }, 'secondary-2')).toBeUndefined();
 });
@@ -124,10 +155,23 @@ test('changes are added to the report, and a whole one replaces it', () => {
   const first = withEvent(null, { from: 'a', nodes: { a: secondaryReport('a') } }, 1);
   const second = withEvent(first, { from: 'a', nodes: { a: { atMs: 2_000, applied: 9 }, b: { applied: 1 } } }, 2);
   expect(second.nodes).toEqual({
-    a: { report: secondaryReport('a', { atMs: 2_000, applied: 9 }), receivedMs: 2, isLost: false },
+    a: { report: secondaryReport('a', { atMs: 2_000, applied: 9 }), receivedMs: 2 },
   });
   const third = withEvent(second, { from: 'a', nodes: { a: masterReport() } }, 3);
   expect(third.nodes.a?.report).toEqual(masterReport());
+});
+
+test('a node that has missed its removal is removed, and does not count', () => {
+  const report = masterReport({ nodes: ['master', 'secondary-1'], members: [memberReport('secondary-1')] });
+  const view = clusterView(knownState({ master: { report, ...LIVE } }), RECEIVED_MS);
+  expect(membersOf(view)).toEqual(['master', 'secondary-1']);
+  expect(headline(view).reason).toBe('All 2 nodes are up. secondary-2 was removed.');
+});
+
+test('a whole event replaces all that was known', () => {
+  const event = { from: 'a', whole: true, nodes: { a: secondaryReport('a') } };
+  const before = { ...knownState(), launched: [{ id: 'master', state: 'running' }] };
+  expect(withEvent(before, event, 1)).toEqual(withEvent(null, event, 1));
 });
 
 test.each([
@@ -145,21 +189,16 @@ test('the age of an uncommitted entry is unknown until the master has read it', 
   expect(clusterView(knownState({ master: { report, ...LIVE } }), RECEIVED_MS).exposure?.oldestMs).toBeNull();
 });
 
-test("the default write concern is the newest master's, also during an election", () => {
-  const former = { report: masterReport({ defaultW: 2 }), ...LIVE, isLost: true };
-  const defaultOf = (nodes: Parameters<typeof knownState>[0]) => clusterView(knownState(nodes), RECEIVED_MS).defaultW;
+test("the default write concern is the leading master's, and unknown without one", () => {
+  const defaultOf = (nodes) => clusterView(knownState(nodes), RECEIVED_MS).defaultW;
   const leader = { node: 'secondary-1', httpUrl: 'http://secondary-1' };
   const next = { report: masterReport({ epoch: 3, leader, defaultW: 'majority' }), ...LIVE };
-  expect(defaultOf({ master: former })).toBe(2);
-  expect(defaultOf({ master: former, 'secondary-1': next })).toBe('majority');
+  expect(defaultOf({ 'secondary-1': next })).toBe('majority');
   expect(defaultOf({ master: null })).toBeNull();
 });
 
 test('a master that was lost and replaced no longer has the role', () => {
   const leader = { node: 'secondary-1', httpUrl: 'http://secondary-1' };
-  const known = knownState({
-    master: { report: masterReport(), ...LIVE, isLost: true },
-    'secondary-1': { report: masterReport({ epoch: 3, leader }), ...LIVE },
-  });
+  const known = knownState({ master: null, 'secondary-1': { report: masterReport({ epoch: 3, leader }), ...LIVE } });
   expect(nodeIn(known, 'master')?.role).toBe('secondary');
 });

@@ -69,7 +69,7 @@ export const RECEIVED_MS = 50_000;
 
 /** All three as a page on `secondary-1` knows them. */
 export function knownState(said: Partial<KnownState['nodes']> = {}): KnownState {
-  const live = { receivedMs: RECEIVED_MS, isLost: false };
+  const live = { receivedMs: RECEIVED_MS };
   const nodes = {
     master: { report: masterReport(), ...live },
     'secondary-1': { report: secondaryReport('secondary-1'), ...live },

@@ -101,6 +101,16 @@ test('a node that ends a stream in order is asked again before anybody is told',
   await eventually('told again', () => expect(appliedIn(tabs[0] as Tab)).toEqual([1, 2]));
 });
 
+test('a new stream knows nothing of the nodes of the stream before it', async () => {
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: null });
+  await eventually('a stream', () => expect(streams).toHaveLength(1));
+  streams[0]?.send(`data: ${JSON.stringify({ from: 'a', nodes: { dead: secondaryReport('dead') } })}\n\n`);
+  streams[0]?.end();
+  await eventually('another stream', () => expect(streams).toHaveLength(2));
+  streams[1]?.send(event(2));
+  await eventually('told again', () => expect(Object.keys(tabs[0]?.told[1]?.state.nodes)).toEqual(['a']));
+});
+
 test('a node that asks for a token is not asked again without another one', async () => {
   answer = () => Response.json({ detail: 'send a token' }, { status: 401 });
   tabs[0]?.ask({ baseUrl: BASE_URL, token: null });

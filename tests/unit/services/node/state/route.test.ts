@@ -62,6 +62,19 @@ test('a node that dies is seen at once, by its connection', async () => {
   await state.until('it is gone', (known) => expect(known.master).toBeNull());
 });
 
+test('a node that leaves the log is gone for whoever watches', async () => {
+  await start();
+  const report = nodes.master.report();
+  const member = { id: 'secondary-1', httpUrl: nodes.secondaryService.url };
+  const reporting = jest.spyOn(nodes.master, 'report');
+  reporting.mockReturnValue({ ...report, nodes: ['master', 'secondary-1'], members: [member] });
+  const state = watch(nodes.masterService.url);
+  await state.until('it is there', (known) => expect(known['secondary-1']).toMatchObject({ role: 'secondary' }));
+  const leader = { node: 'master', httpUrl: report.httpUrl };
+  reporting.mockReturnValue({ ...report, leader, nodes: ['master'], members: [] });
+  await state.until('it is gone', (known) => expect(Object.keys(known)).toEqual(['master']));
+});
+
 test('a node that hangs is seen by its silence', async () => {
   await start();
   const silent = createServer((_, response) => response.writeHead(200).write('data: {"nodes": {"master": {}}}\n\n'));

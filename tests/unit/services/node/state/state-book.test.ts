@@ -10,6 +10,7 @@ test('a report is whole at first, and then only what has changed in it', () => {
   expect(book.take()).toEqual({ s1: REPORT });
   book.recordReport('s1', { ...REPORT, atMs: 2 });
   expect(book.take()).toBeNull();
+  expect(book.whole.s1.atMs).toBe(2);
   book.recordReport('s1', { ...REPORT, atMs: 3, applied: 7, buffered: [{ from: 9, to: 9 }] });
   expect(book.take()).toEqual({ s1: { atMs: 3, applied: 7, buffered: [{ from: 9, to: 9 }] } });
   expect(book.whole).toEqual({ s1: { ...REPORT, atMs: 3, applied: 7, buffered: [{ from: 9, to: 9 }] } });

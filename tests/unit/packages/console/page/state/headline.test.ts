@@ -40,13 +40,25 @@ test.each([
     'Needs a force.',
   ],
   [
-    'the master has lost the broker, and hears nobody',
+    'a majority is missing, and the master has another trouble',
     {
-      nodes: [masterView({ state: 'read-only', trouble: 'No session with the broker.' }), nodeView('secondary-1')],
-      closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-1'] },
+      nodes: [masterView({ state: 'read-only', trouble: '3 of 4 nodes are voters.' }), nodeView('secondary-1')],
+      closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-2', 'secondary-3'] },
     },
     'No appends accepted',
-    'No session with the broker.',
+    'Too few nodes are up without secondary-2 and secondary-3. Reads still work.',
+  ],
+  [
+    'all nodes are up, but the master calls the log degraded',
+    { nodes: [masterView({ state: 'degraded', trouble: '1 of 2 nodes are voters.' }), nodeView('secondary-1')] },
+    'Accepts appends, degraded',
+    '1 of 2 nodes are voters.',
+  ],
+  [
+    'the master cannot be read',
+    { master: 'node-1', closed: undefined },
+    'State unknown',
+    'node-1 was heard as the master lately, but this page cannot read its state.',
   ],
   [
     'the log is closed for another reason while a node is missing',
