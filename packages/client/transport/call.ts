@@ -17,6 +17,7 @@ import { type Clock, startTimer } from './clock';
 import { type Contact, contactOf } from './outages';
 import { isRetriable, mayDifferOnRetry, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
+import { mayHaveStored, storedAfter, verdictOf } from './stored';
 
 /** The options that limit how long a call may take. */
 export interface CallOptions {
@@ -162,7 +163,7 @@ export class Call {
     if (this.isInFlight && error !== null && this.endsServedWait(error)) this.retries.recordServed(this.sentAt);
     this.isInFlight = false;
     if (error !== null) this.contact?.recordFailure(error);
-    this.mayBeStored ||= error === null || mayHaveStored(error);
+    this.mayBeStored ||= error === null || mayHaveStored(verdictOf(error));
     if (error instanceof RefusedError && mayDifferOnRetry(error)) this.refusal = { error, failuresSince: 0 };
     else if (this.refusal !== null) this.refusal.failuresSince += 1;
   }
@@ -281,21 +282,6 @@ export class Call {
    */
   private storedAfter(error: RlogError): Stored {
     if (this.kind.effect === 'read') return false;
-    if (mayHaveStored(error)) return error.stored;
-    if (this.mayBeStored) return 'unknown';
-    if (this.kind.hasGivenId !== true) return false;
-    // An earlier call may have stored the caller's id, and only a node can rule that out. A refusal without
-    // a `kind` comes from a proxy, and `ids-known` means that a part of the bulk append is in the log.
-    const isVerdict = error instanceof RefusedError && error.kind !== '' && error.kind !== 'ids-known';
-    return isVerdict ? error.stored : 'unknown';
+    return storedAfter(verdictOf(error), { mayBeStored: this.mayBeStored, mayBeRepeat: this.kind.hasGivenId === true });
   }
-}
-
-/**
- * Whether the attempt that failed with `error` may have stored something, regardless of earlier attempts. A
- * node's `stored: 'unknown'` can refer to an earlier attempt alone. Its problem then also has
- * `appended: false`.
- */
-function mayHaveStored(error: RlogError): boolean {
-  return error.stored !== false && !(error instanceof RefusedError && error.problem.appended === false);
 }
