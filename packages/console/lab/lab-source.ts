@@ -28,6 +28,7 @@ type Listener = Parameters<ClusterSource['subscribe']>[0];
 
 export class LabSource implements ClusterSource {
   readonly kind = 'lab';
+  readonly hasToken = false;
   /** The status in the worker's latest `state` message, or null before the first one. */
   status: LabStatus | null = null;
   /** The reason why the last link could not be opened, or null if it was opened. */
@@ -89,8 +90,8 @@ export class LabSource implements ClusterSource {
   }
 
   /** Does nothing, because the lab needs no access token. */
-  useToken(): void {
-    return undefined;
+  useToken(): Promise<void> {
+    return Promise.resolve();
   }
 
   /**

@@ -6,8 +6,10 @@
  * short timeout, and the page then polls the master for the entry's replication.
  */
 
+import { RefusedError } from '#client/errors';
 import { pause } from '#client/transport/retries';
-import { type AppendOutcome, type AppendRequest, type Receipt, Refusal } from '../model/source';
+import { mayHaveStored, verdictOf } from '#client/transport/stored';
+import { type AppendFailure, type AppendOutcome, type AppendRequest, type Receipt, Refusal } from '../model/source';
 import { versionConflict } from '../model/version-conflict';
 import { detailOf, type HttpResponse, type NodeRequests, type Problem } from './node-requests';
 
@@ -22,7 +24,7 @@ interface WaitOptions {
    * Reports the progress of a polled append before each pause. The master does not list such an append as
    * waiting, because no request for it is open.
    */
-  readonly onProgress: (receipt: Receipt) => void;
+  readonly onReceipt: (receipt: Receipt) => void;
 }
 
 export class Appender {
@@ -34,8 +36,11 @@ export class Appender {
     private readonly master: () => string | null,
   ) {}
 
-  /** Resolves with the outcome, even if the append failed. Rejects only if the node refuses the token. */
-  async append(request: AppendRequest, { signal, onProgress }: WaitOptions): Promise<AppendOutcome> {
+  /**
+   * Resolves with the outcome, even if the append failed. Rejects only if the node refuses the token of the
+   * append itself.
+   */
+  async append(request: AppendRequest, { signal, onReceipt }: WaitOptions): Promise<AppendOutcome> {
     const startedAt = performance.now();
     const elapsedMs = () => Math.round(performance.now() - startedAt);
     const isHeld = this.held < HELD_MAX;
@@ -51,9 +56,10 @@ export class Appender {
       });
       const isTimeoutShortened = timeoutMs !== request.timeoutMs;
       const mustPoll = isTimeoutShortened && isConcernTimeout(answer);
-      const last = mustPoll ? await this.pollReplication(answer, request, { elapsedMs, signal, onProgress }) : answer;
-      return outcomeOf(request, last, elapsedMs());
+      if (!mustPoll) return outcomeOf(request, answer, elapsedMs());
+      return await this.pollReplication(answer, request, { elapsedMs, signal, onReceipt });
     } catch (error) {
+      if (error instanceof Refusal && error.kind === 'token') throw error;
       return unanswered(error, signal, elapsedMs());
     } finally {
       if (isHeld) this.held -= 1;
@@ -61,28 +67,38 @@ export class Appender {
   }
 
   /**
-   * Polls the replication of an entry whose append has timed out (504), and returns the last response.
-   * Polling ends with any other response, or when the caller's own timeout has passed.
+   * Polls the replication of an entry whose append has timed out (504). Polling ends with any other
+   * response, or when the caller's own timeout has passed.
+   *
+   * The master has stored the entry by then. A poll that fails says nothing about that, even if its problem has
+   * `stored: false`, so the append's outcome is then unknown.
    */
   private async pollReplication(
     answer: HttpResponse,
-    { w, timeoutMs }: AppendRequest,
-    { elapsedMs, signal, onProgress }: WaitOptions & { readonly elapsedMs: () => number },
-  ): Promise<HttpResponse> {
-    const { seq, id } = answer.body as Problem;
+    request: AppendRequest,
+    { elapsedMs, signal, onReceipt }: WaitOptions & { readonly elapsedMs: () => number },
+  ): Promise<AppendOutcome> {
+    const { w, timeoutMs } = request;
+    const { seq = null, id } = answer.body as Problem;
     // A failover between two polls can give the seq to another entry, whose acks must not count. The
     // parameter `holds` therefore names the entry, as `SEQ:EPOCH:ID` without the epoch.
     const holds = id === undefined ? '' : `&holds=${encodeURIComponent(`${seq}::${id}`)}`;
     const concern = w === null ? '' : `w=${w}&`;
     let last = answer;
-    while (isConcernTimeout(last) && (timeoutMs === null || elapsedMs() < timeoutMs)) {
-      onProgress(last.body as Receipt);
-      await pause(SHORT_MS, signal);
-      signal.throwIfAborted();
-      const path = `/messages/${seq}/replication?${concern}timeoutMs=0${holds}`;
-      last = await this.requests.ask({ node: this.master(), path, signal });
+    try {
+      while (isConcernTimeout(last) && (timeoutMs === null || elapsedMs() < timeoutMs)) {
+        onReceipt(last.body as Receipt);
+        await pause(SHORT_MS, signal);
+        signal.throwIfAborted();
+        const path = `/messages/${seq}/replication?${concern}timeoutMs=0${holds}`;
+        last = await this.requests.ask({ node: this.master(), path, signal });
+      }
+    } catch (error) {
+      return { ...unanswered(error, signal, elapsedMs()), seq };
     }
-    return last;
+    if (last.isOk) return acknowledged(last, elapsedMs());
+    if (isConcernTimeout(last)) return outcomeOf(request, last, elapsedMs());
+    return { status: 'unknown', seq, detail: detailOf(last), stored: 'unknown', elapsedMs: elapsedMs() };
   }
 }
 
@@ -109,27 +125,26 @@ function bodyOf(request: AppendRequest, timeoutMs: number | null): unknown {
 }
 
 function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: number): AppendOutcome {
-  if (answer.isOk) {
-    const { seq, version, w, acks } = answer.body as Receipt & { readonly version?: number };
-    return { status: 'acknowledged', seq, version, w, acks, elapsedMs };
-  }
-  const { type, version = 0, seq = null, stored = 'unknown' } = (answer.body ?? {}) as Problem;
-  const failure = stored === false ? 'refused' : 'unknown';
-  // The seq in this problem belongs to the stream's last entry, so it must not be shown as this append's seq.
-  if (type?.endsWith('/wrong-expected-version') === true)
-    return { status: failure, seq: null, detail: versionConflict(request, version), stored, elapsedMs };
+  if (answer.isOk) return { ...acknowledged(answer, elapsedMs), repeated: answer.status === 200 };
+  const problem = (answer.body ?? {}) as Problem;
+  const error = new RefusedError({ ...problem, status: answer.status });
+  const verdict = verdictOf(error);
+  const failure = mayHaveStored(verdict) ? 'unknown' : 'refused';
   const status = isConcernTimeout(answer) ? 'timeout' : failure;
-  return { status, seq, detail: detailOf(answer), stored, elapsedMs };
+  const isConflict = error.kind === 'wrong-expected-version';
+  const detail = isConflict ? versionConflict(request, problem.version ?? 0) : detailOf(answer);
+  // The seq in a refusal belongs to another entry, such as the stream's last one.
+  return { status, seq: status === 'refused' ? null : (problem.seq ?? null), detail, ...verdict, elapsedMs };
 }
 
-/**
- * Returns the outcome `unknown`, because an unanswered request may still have arrived. Rethrows a token
- * refusal.
- */
-function unanswered(error: unknown, signal: AbortSignal, elapsedMs: number): AppendOutcome {
-  if (error instanceof Refusal && error.kind === 'token') throw error;
-  const gone = 'You have stopped waiting. The entry stays if the master has accepted it.';
-  const detail = signal.aborted ? gone : messageOf(error);
+function acknowledged({ body }: HttpResponse, elapsedMs: number): Exclude<AppendOutcome, AppendFailure> {
+  const { seq, version, w, acks } = body as Receipt & { readonly version?: number };
+  return { status: 'acknowledged', seq, version, w, acks, elapsedMs };
+}
+
+/** Returns the outcome `unknown`, because an unanswered request may still have arrived. */
+function unanswered(error: unknown, signal: AbortSignal, elapsedMs: number): AppendFailure {
+  const detail = signal.aborted ? 'You stopped waiting.' : messageOf(error);
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
 }
 

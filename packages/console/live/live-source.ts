@@ -7,11 +7,11 @@ import type { NodeAction } from '#process/launcher-api';
 import type { LogReader } from '../model/log-reader';
 import {
   type AppendOutcome,
+  type AppendProgress,
   type AppendRequest,
   type Biography,
   type ClusterSource,
   type Entry,
-  type Receipt,
   Refusal,
   type WhatIf,
 } from '../model/source';
@@ -42,11 +42,13 @@ export interface LiveSourceOptions {
    */
   readonly connect: (failed: () => void) => MessagePort | null;
   /** The storage that keeps this tab's access token. */
-  readonly tokens: Pick<Storage, 'getItem' | 'setItem'>;
+  readonly tokens: Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>;
 }
 
 /** The key of the token in the tab's storage. */
 const TOKEN_KEY = 'rlog.token';
+/** A frozen node keeps its connections open, so the check of a token needs a timeout. */
+const SIGN_IN_MS_MAX = 10_000;
 
 export class LiveSource implements ClusterSource {
   readonly kind = 'live';
@@ -90,14 +92,31 @@ export class LiveSource implements ClusterSource {
     };
   }
 
-  useToken(token: string): void {
-    this.options.tokens.setItem(TOKEN_KEY, token);
+  get hasToken(): boolean {
+    return this.requests.token !== null;
+  }
+
+  async useToken(token: string | null): Promise<void> {
+    if (token === null) this.options.tokens.removeItem(TOKEN_KEY);
+    else {
+      await this.check(token);
+      this.options.tokens.setItem(TOKEN_KEY, token);
+    }
     this.requests.token = token;
+    this.state = null;
     if (this.listeners.size > 0) this.link.open(token);
   }
 
-  append(request: AppendRequest, signal: AbortSignal, onProgress: (receipt: Receipt) => void): Promise<AppendOutcome> {
-    return this.appender.append(request, { signal, onProgress });
+  /** Rejects unless the token may read the cluster's state, without which the page shows nothing. */
+  private async check(token: string): Promise<void> {
+    const signal = AbortSignal.timeout(SIGN_IN_MS_MAX);
+    await this.requests.askOrThrow({ node: null, path: '/state', token, signal }).catch((error: unknown) => {
+      throw signal.aborted ? new Refusal('The node does not answer.', 'unreachable') : error;
+    });
+  }
+
+  append(request: AppendRequest, signal: AbortSignal, progress: AppendProgress): Promise<AppendOutcome> {
+    return this.appender.append(request, { signal, onReceipt: progress.onReceipt });
   }
 
   async entries(node: string, from: number, limit: number): Promise<readonly Entry[]> {

@@ -2,6 +2,7 @@
  * Sends the page's HTTP requests. A page may call only its own origin, so every request goes to the node that
  * serves the page. That node proxies the requests for other nodes (`/nodes/<id>/…`).
  */
+import { tokenFault } from '../model/pasted-token';
 import { Refusal } from '../model/source';
 
 export interface RequestSpec {
@@ -61,11 +62,11 @@ export class NodeRequests {
   }
 
   /** Resolves with a response of any status, whose body is still unread. */
-  send({ node, path, method = 'GET', body, signal, token }: RequestSpec, accept: string): Promise<Response> {
+  async send({ node, path, method = 'GET', body, signal, token }: RequestSpec, accept: string): Promise<Response> {
     const target = node === null || node === this.self ? path : `/nodes/${encodeURIComponent(node)}${path}`;
     const init: RequestInit = {
       method,
-      headers: { Accept: accept, ...this.headers(body !== undefined, token ?? this.token) },
+      headers: { Accept: accept, ...authorizationOf(token ?? this.token), ...(body !== undefined && JSON_BODY) },
       signal: signal ?? null,
       redirect: 'manual',
     };
@@ -92,13 +93,16 @@ export class NodeRequests {
     if (!response.ok) throw new Refusal(detailOf(answerOf(response, await response.text())));
     return response;
   }
+}
 
-  private headers(hasBody: boolean, token: string | null): Record<string, string> {
-    return {
-      ...(hasBody && { 'Content-Type': 'application/json' }),
-      ...(token !== null && { Authorization: `Bearer ${token}` }),
-    };
-  }
+const JSON_BODY = { 'Content-Type': 'application/json' };
+
+/** Returns the header that carries the token. Throws a `Refusal` for a token that cannot be sent. */
+export function authorizationOf(token: string | null): Record<string, string> {
+  if (token === null) return {};
+  const fault = tokenFault(token);
+  if (fault !== null) throw new Refusal(fault, 'token');
+  return { Authorization: `Bearer ${token}` };
 }
 
 function throwUnreachableUnlessAborted(signal: AbortSignal | undefined): (error: unknown) => never {
@@ -119,7 +123,9 @@ export function answerOf(response: Response, text: string): HttpResponse {
   // A successful response that is not JSON may be the login page of a proxy, for example.
   if (answer.isOk && answer.body === null && text !== '')
     throw new Refusal('The response is not JSON, so it did not come from a node.', 'unreachable');
-  if (answer.status === 401 || answer.status === 403) throw new Refusal(detailOf(answer), 'token');
+  // The node's own words for 401 explain a header, which the page's user never sees.
+  if (answer.status === 401) throw new Refusal('The token is missing, or the node does not accept it.', 'token');
+  if (answer.status === 403) throw new Refusal(detailOf(answer), 'token');
   return answer;
 }
 

@@ -5,8 +5,7 @@ import { Refusal } from '../model/source';
 import { saveBackup } from './backup';
 import { detailOf, type NodeRequests, type RequestSpec } from './node-requests';
 
-/** A change needs one commit or one election, which take seconds at most. */
-const CHANGE_MS_MAX = 30_000;
+/** An election takes seconds at most. */
 const ELECTION_MS_MAX = 15_000;
 const POLL_MS = 100;
 
@@ -17,11 +16,10 @@ export class LiveOperator implements Operator {
     private readonly master: () => string | null,
   ) {}
 
-  async change(change: MemberChange, token: string | null): Promise<void> {
-    const signal = AbortSignal.timeout(CHANGE_MS_MAX);
+  async change(change: MemberChange, token: string | null, signal: AbortSignal): Promise<void> {
     const spec = { ...requestOf(change), node: this.requireMaster(), token, signal };
     const answer = await this.requests.ask(spec).catch((error: unknown) => {
-      if (signal.aborted || (error instanceof Refusal && error.kind === 'unreachable')) return null;
+      if (error instanceof Refusal && error.kind === 'unreachable') return null;
       throw error;
     });
     if (answer !== null && !answer.isOk && answer.status < 500) throw new Refusal(detailOf(answer));

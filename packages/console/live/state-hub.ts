@@ -50,8 +50,6 @@ export class StateHub {
     const onUpdate = (update: StateUpdate) => {
       shared.last = update;
       for (const each of ports) each.postMessage(update);
-      // A stream ends when its token is refused, so the next subscriber must start a new stream.
-      if (update.refusal?.kind === 'token') this.shared.delete(key);
     };
     const shared: Shared = { ports, last: null, stream: new StateStream({ baseUrl, token, onUpdate }) };
     this.shared.set(key, shared);

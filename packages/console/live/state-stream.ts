@@ -3,13 +3,16 @@
  * uses `fetch`, because an `EventSource` cannot send a token.
  *
  *     connecting ──events──▶ following ──the stream ends──▶ connecting
- *         └──no answer, or silence──▶ waiting ──after a growing backoff──▶ connecting
- *         └──the node refuses the token──▶ refused (final: another token needs a new `StateStream`)
+ *         └──a refusal, no answer, or silence──▶ waiting ──after a growing backoff──▶ connecting
+ *
+ * A refused token is tried again too, because the node's tokens can change while it runs.
  */
 import { createParser } from 'eventsource-parser';
 import { pause } from '#client/transport/retries';
 import type { StateEvent } from '#node/state/report';
+import { Refusal } from '../model/source';
 import { type KnownState, withEvent } from './known-state';
+import { authorizationOf } from './node-requests';
 
 /** An update from the stream. It is plain data, because it is posted from a worker to a page. */
 export interface StateUpdate {
@@ -49,11 +52,10 @@ export class StateStream {
   private async run(): Promise<void> {
     const { signal } = this.ending;
     while (!signal.aborted) {
-      const ended = await this.follow().catch((error: unknown) => ({ refusal: unreachable(String(error)) }));
+      const ended = await this.follow().catch((error: unknown) => ({ refusal: failureOf(error) }));
       if (signal.aborted) return;
       if (ended.refusal === null) continue;
       this.options.onUpdate({ state: null, refusal: ended.refusal });
-      if (ended.refusal.kind === 'token') return;
       await pause(this.retryMs, signal);
       this.retryMs = Math.min(2 * this.retryMs, RETRY_MS.max);
     }
@@ -75,10 +77,9 @@ export class StateStream {
     timer = setTimeout(disconnect, SILENT_MS_MAX);
     this.ending.signal.addEventListener('abort', disconnect);
     try {
-      const authorization = token === null ? {} : { Authorization: `Bearer ${token}` };
-      const headers = { Accept: 'text/event-stream', ...authorization };
+      const headers = { Accept: 'text/event-stream', ...authorizationOf(token) };
       const response = await fetch(`${baseUrl}state`, { headers, signal: connection.signal, cache: 'no-store' });
-      if (!response.ok || response.body === null) return { refusal: await refusalOf(response) };
+      if (!response.ok || response.body === null) return { refusal: await refusalOf(response, token) };
       let state: KnownState | null = null;
       for await (const event of eventsOf(response.body)) {
         clearTimeout(timer);
@@ -113,11 +114,21 @@ async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<State
   }
 }
 
-async function refusalOf(response: Response): Promise<StateUpdate['refusal']> {
+async function refusalOf(response: Response, token: string | null): Promise<StateUpdate['refusal']> {
   const problem = (await response.json().catch(() => ({}))) as { readonly detail?: string };
+  // The page keeps only a token that the node has once accepted.
+  if (response.status === 401)
+    return {
+      kind: 'token',
+      message: token === null ? 'This node requires a token.' : 'The token is no longer accepted.',
+    };
   const message = problem.detail ?? `The node answered ${response.status}.`;
-  const kind = response.status === 401 || response.status === 403 ? 'token' : 'unreachable';
-  return { kind, message };
+  return { kind: response.status === 403 ? 'token' : 'unreachable', message };
+}
+
+function failureOf(error: unknown): NonNullable<StateUpdate['refusal']> {
+  const isBadToken = error instanceof Refusal && error.kind === 'token';
+  return isBadToken ? { kind: 'token', message: error.message } : unreachable(String(error));
 }
 
 function unreachable(why: string): NonNullable<StateUpdate['refusal']> {

@@ -24,8 +24,12 @@ export interface BackupProgress {
 }
 
 export interface Operator {
-  /** @param token a token for this request only, or null to use the tab's token */
-  change(change: MemberChange, token: string | null): Promise<void>;
+  /**
+   * Waits until the change is done. A change can wait for absent nodes indefinitely, so only `signal` limits
+   * the wait. Aborting it does not cancel the change.
+   * @param token a token for this request only, or null to use the tab's token
+   */
+  change(change: MemberChange, token: string | null, signal: AbortSignal): Promise<void>;
   /** Resolves with the last seq in the backup. */
   backUp(request: BackupRequest): Promise<number>;
 }

@@ -3,11 +3,13 @@
  * source is either a live cluster behind the node that serves the page (live/), or the simulation of the lab
  * (lab/). Its methods fail with a `Refusal`.
  */
+import type { Verdict } from '#client/transport/stored';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { Entry, LogReader } from './log-reader';
 import type { Operator } from './operator';
 import type { ClusterView, Faults } from './view';
 
+export { storedAfter } from '#client/transport/stored';
 export type { Entry };
 
 export interface AppendRequest {
@@ -36,22 +38,34 @@ export interface Receipt {
   readonly acks: readonly string[];
 }
 
-/** The result of an append. After a failure, `stored` says whether the entry is in the log nevertheless. */
+/** The listeners to what a source learns about an append, apart from its outcome. */
+export interface AppendProgress {
+  /** Called repeatedly while the append waits, but only if `ClusterView.waiting` does not list the append. */
+  readonly onReceipt: (receipt: Receipt) => void;
+  /** Called if the lab discards the timeline in which the append was sent or answered, however much later. */
+  readonly onDiscarded: () => void;
+}
+
+/** A failed attempt to append. Its `Verdict` says whether the entry is in the log nevertheless. */
+export interface AppendFailure extends Verdict {
+  readonly status: 'refused' | 'timeout' | 'unknown';
+  readonly seq: number | null;
+  readonly detail: string;
+  readonly elapsedMs: number;
+}
+
+/** The result of one attempt to append. */
 export type AppendOutcome =
+  | AppendFailure
   | {
       readonly status: 'acknowledged';
       readonly seq: number;
       /** The entry's version, if the entry belongs to a stream. */
       readonly version?: number | undefined;
+      /** True if the log already had the entry, so that this attempt has stored nothing new. */
+      readonly repeated?: boolean | undefined;
       readonly w: number;
       readonly acks: readonly string[];
-      readonly elapsedMs: number;
-    }
-  | {
-      readonly status: 'refused' | 'timeout' | 'unknown';
-      readonly seq: number | null;
-      readonly detail: string;
-      readonly stored: boolean | 'unknown';
       readonly elapsedMs: number;
     };
 
@@ -108,17 +122,15 @@ export interface ClusterSource {
    * while the source has no connection. Returns a function that unsubscribes.
    */
   subscribe(listener: (view: ClusterView | null, refusal: Refusal | null) => void): () => void;
+  /** Whether the user is signed in. */
+  readonly hasToken: boolean;
   /**
-   * Sets the token that the user has entered after a refusal of kind `token`, and reconnects with it at once.
+   * Signs in with the token, or signs out if it is null, and reconnects. If the node refuses the token, this
+   * rejects, and the former token stays in use.
    */
-  useToken(token: string): void;
-  /**
-   * Appends an entry, and waits for its write concern.
-   *
-   * @param onProgress called repeatedly while the append waits, but only if `ClusterView.waiting` does not
-   *   list the append
-   */
-  append(request: AppendRequest, signal: AbortSignal, onProgress: (receipt: Receipt) => void): Promise<AppendOutcome>;
+  useToken(token: string | null): Promise<void>;
+  /** Appends an entry, and waits for its write concern. */
+  append(request: AppendRequest, signal: AbortSignal, progress: AppendProgress): Promise<AppendOutcome>;
   /** Returns a node's entries among the `limit` seqs that begin at `from`. */
   entries(node: string, from: number, limit: number): Promise<readonly Entry[]>;
   /**

@@ -111,11 +111,11 @@ function Lab({ view }: { readonly view: ClusterView }) {
 }
 
 /**
- * Explains why no state has ever arrived. It links to the lab, because `npm run lab` serves this page without
- * a node.
+ * Explains why the page has no state to show. If no node answers, it links to the lab, because `npm run lab`
+ * serves this page without a node.
  */
 function Unanswered({ refusal }: { readonly refusal: Refusal }) {
-  if (useConsole().source.kind === 'lab') return <>{refusal.message}</>;
+  if (useConsole().source.kind === 'lab' || refusal.kind === 'token') return <>{sentence(refusal.message)}</>;
   return (
     <>
       {sentence(refusal.message)} The <a href="#lab">lab</a> needs no node.
@@ -125,6 +125,6 @@ function Unanswered({ refusal }: { readonly refusal: Refusal }) {
 
 /** Returns the problem that the tab's title names, or null if there is none. */
 function troubleOf({ link: connection, view }: ConsoleState): string | null {
-  if (connection.value instanceof Refusal) return 'No connection';
+  if (connection.value instanceof Refusal) return connection.value.kind === 'token' ? 'No access' : 'No connection';
   return view.value?.closed ? 'Refuses appends' : null;
 }

@@ -145,7 +145,7 @@ testInBrowser(
 
       const admin = await open(context, `${cluster.node('secondary-2').url}/#/cluster`, violations);
       await admin.getByRole('dialog').getByLabel('Token').fill('reader');
-      await admin.getByRole('button', { name: 'Use it' }).click();
+      await admin.keyboard.press('Enter');
       await admin
         .locator('[data-title="Disk free"]')
         .first()
@@ -178,7 +178,7 @@ testInBrowser(
 
       const closed = await open(context, cluster.node('secondary-2').url, violations);
       await closed.getByRole('dialog').getByLabel('Token').fill('Bearer operator');
-      await closed.getByRole('button', { name: 'Use it' }).click();
+      await closed.getByRole('dialog').getByRole('button', { name: 'Sign in' }).click();
       await closed.getByText('Accepts appends').waitFor();
       await browseMessages(closed, 'operator');
 

@@ -367,7 +367,7 @@ testInBrowser('a refused page asks for a token once, and gives it to the source'
     await refuse();
     await page.getByRole('button', { name: 'Not now' }).click();
     await refuse();
-    await page.getByRole('button', { name: 'Enter a token' }).click();
+    await page.getByRole('banner').getByRole('button', { name: 'Sign in' }).click();
     await page.getByRole('textbox', { name: 'Token' }).fill('secret');
     await page.getByRole('textbox', { name: 'Token' }).press('Enter');
     expect(await script(page, (source) => source.asked.at(-1), null)).toEqual(['useToken', 'secret']);

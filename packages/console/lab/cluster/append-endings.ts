@@ -1,22 +1,20 @@
 /** Translates the master core's answer to an append into the outcome that the console shows. */
 
-import type { AppendOutcome, AppendRequest } from '#console/model/source';
+import type { AppendFailure, AppendOutcome, AppendRequest } from '#console/model/source';
 import { versionConflict } from '#console/model/version-conflict';
 import type { AppendAnswer } from '#master/core/events';
 import { nodeLabel } from '#protocol/node-label';
 
-type Failed = Exclude<AppendOutcome, { status: 'acknowledged' }>;
-
 /** Returns the outcome for an answer that arrived `elapsedMs` after the client's request. */
 export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs: number): AppendOutcome {
-  const refused = (detail: string, stored: Failed['stored'] = false): Failed => {
-    return { status: 'refused', seq: null, detail, stored, elapsedMs };
+  const refused = (detail: string, stored: AppendFailure['stored'] = false): AppendFailure => {
+    return { status: 'refused', seq: null, detail, stored, appended: false, elapsedMs };
   };
   switch (answer.outcome) {
     case 'acknowledged': {
-      const { seq, w, acks, versions } = answer;
+      const { seq, w, acks, versions, repeated } = answer;
       const version = request.stream === undefined ? undefined : versions?.get(request.stream);
-      return { status: 'acknowledged', seq, version, w, acks, elapsedMs };
+      return { status: 'acknowledged', seq, version, repeated, w, acks, elapsedMs };
     }
     case 'refused':
       return refused(answer.detail, answer.stored ?? false);
@@ -48,7 +46,7 @@ export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs
 
 /** Returns the outcome for a client whose master's process ended before it answered. */
 export function lostConnection(node: string, elapsedMs: number): AppendOutcome {
-  const detail = `The connection to ${nodeLabel(node)} was lost. Retry with the same id to find out.`;
+  const detail = `The connection to ${nodeLabel(node)} was lost.`;
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
 }
 
@@ -56,11 +54,11 @@ function unresolved({
   problem,
   w,
   acks,
-}: Extract<AppendAnswer, { outcome: 'unresolved' }>): Pick<Failed, 'status' | 'detail'> {
+}: Extract<AppendAnswer, { outcome: 'unresolved' }>): Pick<AppendFailure, 'status' | 'detail'> {
   const holders = acks.length === 0 ? 'no node' : acks.map(nodeLabel).join(', ');
   const verb = acks.length > 1 ? 'are' : 'is';
   const held = `w=${w} was not met: ${holders} ${verb} known to hold the entry.`;
-  if (problem === 'write-concern-timeout') return { status: 'timeout', detail: `${held} It stays in the log.` };
+  if (problem === 'write-concern-timeout') return { status: 'timeout', detail: held };
   if (problem === 'trimmed') return { status: 'timeout', detail: `${held} It was trimmed meanwhile.` };
   const end = problem === 'deposed' ? 'Another master was elected' : 'The master has stopped';
   return { status: 'unknown', detail: `${end}; the entry may or may not survive. ${held}` };

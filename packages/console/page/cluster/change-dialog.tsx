@@ -1,10 +1,13 @@
 /** Confirms a leadership transfer or a membership change, and asks for the admin token if it is needed. */
 
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { nodeLabel } from '#console/model/node-label';
 import type { MemberChange, Operator } from '#console/model/operator';
+import { pastedToken } from '#console/model/pasted-token';
 import { Refusal } from '#console/model/source';
+import type { ClusterView } from '#console/model/view';
 import { sentence } from '../format';
+import { changeWait } from './change-wait';
 
 const TEXTS = {
   transfer: {
@@ -26,28 +29,36 @@ const TEXTS = {
 
 interface ChangeDialogProps {
   readonly change: MemberChange;
+  readonly view: ClusterView;
   readonly operator: Operator;
   readonly onClose: () => void;
 }
 
-export function ChangeDialog({ change: { kind, node }, operator, onClose }: ChangeDialogProps) {
+export function ChangeDialog({ change, view, operator, onClose }: ChangeDialogProps) {
+  const { kind, node } = change;
   const dialog = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   const [isBusy, setBusy] = useState(false);
   const [needsToken, setNeedsToken] = useState(false);
   const [failure, setFailure] = useState('');
+  // A request that nobody waits for would keep one of the browser's six connections to the node.
+  const closing = useMemo(() => new AbortController(), []);
+  useEffect(() => () => closing.abort(), [closing]);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useLayoutEffect(() => dialog.current?.querySelector<HTMLElement>('[name=token]')?.focus(), [needsToken]);
 
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
+    if (isBusy) return;
     const form = new FormData(event.currentTarget as HTMLFormElement);
     const field = (name: string): string | null => form.get(name)?.toString().trim() ?? null;
+    const token = field('token');
     setBusy(true);
     try {
-      await operator.change({ kind, node: field('node') ?? node }, field('token'));
+      await operator.change({ kind, node: field('node') ?? node }, token && pastedToken(token), closing.signal);
       dialog.current?.close();
     } catch (error) {
+      if (closing.signal.aborted) return;
       if (!(error instanceof Refusal)) throw error;
       if (error.kind === 'token') setNeedsToken(true);
       setFailure(
@@ -59,16 +70,13 @@ export function ChangeDialog({ change: { kind, node }, operator, onClose }: Chan
   };
 
   const { title, effect, verb } = TEXTS[kind];
+  const wait = changeWait(change, view);
   return (
-    <dialog
-      ref={dialog}
-      aria-labelledby={titleId}
-      onClose={onClose}
-      onCancel={(event) => isBusy && event.preventDefault()}
-    >
+    <dialog ref={dialog} aria-labelledby={titleId} onClose={onClose}>
       <form onSubmit={(event) => void submit(event)}>
         <h2 id={titleId}>{title(node)}</h2>
         <p>{effect}</p>
+        <output class="outcome tone-warning">{wait}</output>
         {kind === 'add' && (
           <label class="field">
             <span>Node id</span>
@@ -76,7 +84,7 @@ export function ChangeDialog({ change: { kind, node }, operator, onClose }: Chan
           </label>
         )}
         <output class={`outcome tone-${isBusy ? 'busy' : 'bad'}`}>
-          {isBusy ? 'Waiting for the cluster…' : failure}
+          {isBusy ? 'Waiting for the cluster… Closing this dialog does not cancel the change.' : failure}
         </output>
         {needsToken && (
           <label class="field">
@@ -85,10 +93,10 @@ export function ChangeDialog({ change: { kind, node }, operator, onClose }: Chan
           </label>
         )}
         <div class="dialog-ends">
-          <button type="button" disabled={isBusy} onClick={() => dialog.current?.close()}>
-            Cancel
+          <button type="button" onClick={() => dialog.current?.close()}>
+            {isBusy ? 'Close' : 'Cancel'}
           </button>
-          <button type="submit" class="button-strong" disabled={isBusy}>
+          <button type="submit" class="button-strong" aria-disabled={isBusy}>
             {verb}
           </button>
         </div>

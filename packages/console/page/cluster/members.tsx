@@ -92,7 +92,7 @@ export function Members({ view }: { readonly view: ClusterView }) {
         </p>
       )}
       {change !== null && operator !== undefined && (
-        <ChangeDialog change={change} operator={operator} onClose={() => setChange(null)} />
+        <ChangeDialog change={change} view={view} operator={operator} onClose={() => setChange(null)} />
       )}
     </Panel>
   );

@@ -12,10 +12,10 @@ export function Refused({ refusal }: { readonly refusal: Refusal | undefined }) 
   };
   return (
     <p class="messages-note" role="alert">
-      {sentence(kind === 'token' ? `The node refused the token: ${message}` : message)}{' '}
+      {sentence(message)}{' '}
       {kind === 'token' && (
         <button type="button" class="button-small" onClick={askForToken}>
-          Enter a token
+          Sign in
         </button>
       )}
     </p>

@@ -6,6 +6,8 @@
  * field submits the draft to the source, and Escape discards it.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { count } from '../format';
+import { useConsole } from '../state/console-state';
 
 interface NumberFieldProps {
   readonly label: string;
@@ -24,6 +26,7 @@ interface NumberFieldProps {
 const KEEP_SUBMITTED_MS = 1000;
 
 export function NumberField({ label, unit, value, max, disabled, onChange }: NumberFieldProps) {
+  const state = useConsole();
   /**
    * The text that the user is typing, or a submitted text that the source does not report yet. Null means
    * that the field shows `value`.
@@ -46,7 +49,14 @@ export function NumberField({ label, unit, value, max, disabled, onChange }: Num
   const submit = async (field: HTMLInputElement) => {
     const wanted = field.valueAsNumber;
     if (draft === null || wanted === submitted.current) return;
-    if (!field.checkValidity() || Number.isNaN(wanted) || wanted === value) return dropDraft();
+    const limits = `${label} must be a whole number from 0 to ${count(max)} ${unit}.`;
+    if (!field.checkValidity()) {
+      state.notify(limits);
+      // The user can correct the draft after Enter. After leaving the field, it must show the true value.
+      return field === document.activeElement ? undefined : dropDraft();
+    }
+    state.dismiss(limits);
+    if (Number.isNaN(wanted) || wanted === value) return dropDraft();
     submitted.current = wanted;
     if (await onChange(wanted)) dropTimer.current = setTimeout(dropDraft, KEEP_SUBMITTED_MS);
     else dropDraft();

@@ -8,16 +8,12 @@
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { AppendOutcome, AppendRequest, ClusterSource } from '#console/model/source';
-import { Refusal } from '#console/model/source';
+import { type ClusterSource, Refusal } from '#console/model/source';
 import type { ClusterView, SeqRange } from '#console/model/view';
-import { randomId } from './random-id';
 import { addSample, type Sample } from './samples';
 import { savedSamples, saveSamples } from './saved-samples';
-import type { SentAppend } from './sent-append';
+import { SentAppends } from './sent-appends';
 
-/** The number of recent appends that `sent` keeps. Older appends are also kept while they are in flight. */
-const SENT_MAX = 50;
 const NOTICES_MAX = 3;
 
 /** An entry on one node's *lane*, the row that shows the node's log in the panel "Entries". */
@@ -30,9 +26,8 @@ export class ConsoleState {
   private readonly latestView = signal<ClusterView | null>(null);
   private readonly latestSamples = signal<readonly Sample[]>([]);
   private readonly connection = signal<Refusal | 'connected' | 'connecting'>('connecting');
-  private readonly sentAppends = signal<readonly SentAppend[]>([]);
-  private readonly cancels = new Map<SentAppend['request'], AbortController>();
 
+  readonly appends: SentAppends;
   /** The messages with which the user's actions were refused, newest last. */
   readonly notices = signal<readonly string[]>([]);
   /** The reason that the token dialog shows, or null while the dialog is closed. */
@@ -46,10 +41,15 @@ export class ConsoleState {
    */
   readonly shown = signal<SeqRange | null>(null);
 
-  constructor(readonly source: ClusterSource) {}
+  constructor(readonly source: ClusterSource) {
+    this.appends = new SentAppends(source, (reason) => {
+      this.tokenQuestion.value = reason;
+    });
+  }
 
   /**
-   * The latest state of the cluster, or null before the first one. It is kept while there is no connection.
+   * The latest state of the cluster, or null before the first one. It is kept while there is no connection,
+   * but not if the user may no longer see it.
    */
   get view(): ReadonlySignal<ClusterView | null> {
     return this.latestView;
@@ -68,11 +68,6 @@ export class ConsoleState {
   /** Whether the source is disconnected, so that `view` may be stale. */
   get isOutdated(): boolean {
     return this.connection.value !== 'connected';
-  }
-
-  /** The appends that this page has sent, newest first. */
-  get sent(): ReadonlySignal<readonly SentAppend[]> {
-    return this.sentAppends;
   }
 
   /** Subscribes to the source, and returns the function that unsubscribes. */
@@ -106,72 +101,31 @@ export class ConsoleState {
     // The source reports a refusal for each of its retries. Only the first one opens the token dialog, which
     // would otherwise reopen after the user has closed it.
     const wasAsked = before instanceof Refusal && before.kind === 'token';
-    if (refusal?.kind === 'token' && !wasAsked) this.tokenQuestion.value = refusal.message;
+    if (refusal?.kind === 'token') {
+      this.latestView.value = null;
+      if (!wasAsked) this.tokenQuestion.value = refusal.message;
+    }
     if (view === null) return;
+    if (wasAsked) this.tokenQuestion.value = null;
+    this.appends.observe(view);
     if (this.latestView.value === null && this.source.kind === 'live') this.latestSamples.value = savedSamples(view);
     this.latestView.value = view;
     this.latestSamples.value = addSample(this.latestSamples.value, view);
   }
 
-  useToken(token: string): void {
+  /** Rejects with a `Refusal` if the node does not accept the token. The former token then stays in use. */
+  async signIn(token: string): Promise<void> {
+    await this.source.useToken(token);
     this.tokenQuestion.value = null;
     this.connection.value = 'connecting';
-    this.source.useToken(token);
   }
 
-  /** Sends an append and lists it in `sent`. Resolves once the append's outcome is recorded there. */
-  async append(request: AppendRequest): Promise<void> {
-    const sent: SentAppend = {
-      request: { ...request, id: request.id ?? randomId() },
-      sentAt: performance.now(),
-      receipt: null,
-      outcome: null,
-    };
-    const controller = new AbortController();
-    this.cancels.set(sent.request, controller);
-    this.sentAppends.value = [sent, ...this.sentAppends.value].filter(
-      ({ outcome }, at) => outcome === null || at < SENT_MAX,
-    );
-    const outcome = await this.outcomeOf(sent, controller.signal);
-    this.cancels.delete(sent.request);
-    this.updateSent(sent, { outcome });
-  }
-
-  /** Updates the fields of an append in `sent`. */
-  private updateSent({ request }: SentAppend, known: Partial<SentAppend>): void {
-    this.sentAppends.value = this.sentAppends.value.map((each) =>
-      each.request === request ? { ...each, ...known } : each,
-    );
-  }
-
-  /** Retries a finished append with the same id. The new attempt replaces the old one in `sent`. */
-  repeat(sent: SentAppend): Promise<void> {
-    this.sentAppends.value = this.sentAppends.value.filter((each) => each !== sent);
-    return this.append(sent.request);
-  }
-
-  private async outcomeOf(sent: SentAppend, signal: AbortSignal): Promise<AppendOutcome> {
-    const { request, sentAt } = sent;
-    try {
-      return await this.source.append(request, signal, (receipt) => this.updateSent(sent, { receipt }));
-    } catch (error) {
-      const failed = { seq: null, elapsedMs: performance.now() - sentAt };
-      if (signal.aborted) return { ...failed, status: 'unknown', detail: STOPPED_WAITING, stored: 'unknown' };
-      const { message: detail, kind } = asRefusal(error);
-      if (kind === 'token') this.tokenQuestion.value = detail;
-      const isUnknown = kind === 'unreachable';
-      return {
-        ...failed,
-        status: isUnknown ? 'unknown' : 'refused',
-        detail,
-        stored: isUnknown ? 'unknown' : false,
-      };
-    }
-  }
-
-  /** Stops waiting for an append in flight, whose outcome becomes `unknown`. */
-  stopWaiting({ request }: SentAppend): void {
-    this.cancels.get(request)?.abort();
+  /** Forgets the token, and all that the page has shown or sent with it. */
+  async signOut(): Promise<void> {
+    this.appends.clear();
+    await this.source.useToken(null);
+    this.latestView.value = null;
+    this.connection.value = 'connecting';
   }
 
   /**
@@ -190,7 +144,7 @@ export class ConsoleState {
     }
   }
 
-  private notify(notice: string): void {
+  notify(notice: string): void {
     this.dismiss(notice);
     this.notices.value = [...this.notices.value.slice(1 - NOTICES_MAX), notice];
   }
@@ -199,8 +153,6 @@ export class ConsoleState {
     this.notices.value = this.notices.value.filter((each) => each !== notice);
   }
 }
-
-const STOPPED_WAITING = 'You stopped waiting. If the master accepted the entry, it stays in the log.';
 
 /** Returns the error if it is a `Refusal`. Any other error is a bug in the page, and is rethrown. */
 function asRefusal(error: unknown): Refusal {

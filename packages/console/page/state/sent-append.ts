@@ -1,7 +1,7 @@
 /** Describes an append that this page has sent, and works out its progress from the click to the outcome. */
 
 import { nodeLabel } from '#console/model/node-label';
-import type { AppendOutcome, AppendRequest, Receipt } from '#console/model/source';
+import { type AppendOutcome, type AppendRequest, type Receipt, storedAfter } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 
 export interface SentAppend {
@@ -9,10 +9,32 @@ export interface SentAppend {
   readonly request: AppendRequest & { readonly id: string };
   /** The time of sending, in milliseconds of the monotonic clock. */
   readonly sentAt: number;
-  /** The source's latest report on the append while it was in flight, or null if there was none. */
+  /** Whether an earlier attempt from this page may have stored the entry. */
+  readonly mayBeStored: boolean;
+  /** The latest sign that the master has stored the entry and waits for acks, or null if there was none. */
   readonly receipt: Receipt | null;
   /** The outcome, or null while the append is in flight. */
   readonly outcome: AppendOutcome | null;
+}
+
+/**
+ * Returns the outcome of an append, given the outcome of its last attempt.
+ *
+ * A browser silently sends a request again if a reused connection closes without a response, as it does when
+ * a token is revoked. Any attempt may therefore be a repeat, and only a node that has checked the id can say
+ * that nothing was stored.
+ */
+export function overallOutcome({ mayBeStored, receipt }: SentAppend, last: AppendOutcome): AppendOutcome {
+  if (last.status === 'acknowledged') return last;
+  const wasSeen = receipt !== null;
+  const stored = storedAfter(last, { mayBeStored: mayBeStored || wasSeen, mayBeRepeat: true });
+  const isInDoubt = last.status === 'refused' && (mayBeStored || wasSeen) && stored !== true;
+  return { ...last, stored, status: isInDoubt ? 'unknown' : last.status, seq: last.seq ?? receipt?.seq ?? null };
+}
+
+/** Returns whether an attempt of this append has stored its entry, or may yet turn out to have. */
+export function mayBeInLog({ outcome }: SentAppend): boolean {
+  return outcome?.status !== 'refused' || outcome.stored === true;
 }
 
 export interface Progress {
@@ -29,7 +51,7 @@ export interface Progress {
  */
 export function progressOf({ request, receipt, outcome }: SentAppend, view: ClusterView | null): Progress {
   if (outcome?.status === 'acknowledged') return { seq: outcome.seq, acks: outcome.acks, required: outcome.w };
-  const waiting = view?.waiting.find(({ id }) => id === request.id);
+  const waiting = outcome === null ? view?.waiting.find(({ id }) => id === request.id) : undefined;
   if (waiting !== undefined) return { seq: waiting.seq, acks: waiting.acks, required: waiting.w };
   if (outcome === null && receipt !== null) return { seq: receipt.seq, acks: receipt.acks, required: receipt.w };
   return { seq: outcome?.seq ?? null, acks: [], required: null };

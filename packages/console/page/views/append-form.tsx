@@ -1,5 +1,5 @@
 /** Shows the form that sends one append. After sending, the form clears only the message. */
-import { useRef, useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import type { AppendRequest } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import { useConsole } from '../state/console-state';
@@ -11,23 +11,28 @@ interface FormProps {
 }
 
 export function AppendForm({ view, nodes }: FormProps) {
-  const state = useConsole();
+  const { appends } = useConsole();
   const message = useRef<HTMLInputElement>(null);
-  const [needsStream, setNeedsStream] = useState(false);
+  const draft = appends.draft.value;
+  const drafted = (name: string) => ({
+    name,
+    value: draft[name] ?? '',
+    onInput: ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) =>
+      appends.edit(name, currentTarget.value),
+  });
+  const needsStream = (draft.expectedVersion ?? '') !== '';
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (!(event.currentTarget instanceof HTMLFormElement)) return;
-    void state.append(requestOf(new FormData(event.currentTarget)));
-    if (message.current === null) return;
-    message.current.value = '';
-    message.current.focus();
+    void appends.submit(requestOf(new FormData(event.currentTarget)));
+    message.current?.focus();
   };
   return (
     <form class="append-form" onSubmit={submit}>
       <div class="append-message">
         <label class="field">
           <span>Message</span>
-          <input ref={message} name="message" required autocomplete="off" />
+          <input ref={message} {...drafted('message')} required autocomplete="off" />
         </label>
         <button type="submit" class="button-strong">
           Append
@@ -35,35 +40,34 @@ export function AppendForm({ view, nodes }: FormProps) {
       </div>
       <label class="field append-stream">
         <span>Stream</span>
-        <input name="stream" required={needsStream} autocomplete="off" placeholder="none" />
+        <input {...drafted('stream')} required={needsStream} autocomplete="off" placeholder="none" />
       </label>
       <label class="field">
         <span>Type</span>
-        <input name="type" autocomplete="off" placeholder="none" />
+        <input {...drafted('type')} autocomplete="off" placeholder="none" />
       </label>
       <label class="field">
         <span>Expected version</span>
         <input
-          name="expectedVersion"
+          {...drafted('expectedVersion')}
           type="number"
           min={0}
           placeholder="any"
           title="The version that the stream must have; 0 for a new stream"
-          onInput={({ currentTarget }) => setNeedsStream(currentTarget.value !== '')}
         />
       </label>
       <WriteConcernField view={view} nodes={nodes} />
       <label class="field">
         <span>Timeout in ms</span>
-        <input name="timeoutMs" type="number" min={0} placeholder="none" />
+        <input {...drafted('timeoutMs')} type="number" min={0} placeholder="none" />
       </label>
       <label class="field">
         <span>Id</span>
-        <input name="id" maxLength={128} autocomplete="off" placeholder="generated" />
+        <input {...drafted('id')} maxLength={128} autocomplete="off" placeholder="generated" />
       </label>
       <label class="field">
         <span>Expected head</span>
-        <input name="expectedSeq" type="number" min={0} placeholder="any" />
+        <input {...drafted('expectedSeq')} type="number" min={0} placeholder="any" />
       </label>
     </form>
   );

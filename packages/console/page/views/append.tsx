@@ -2,8 +2,8 @@
  * Shows the panel "Append": the form, and the appends that this page has sent, with their acks and outcomes.
  */
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
-import type { AppendOutcome } from '#console/model/source';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import type { AppendFailure, AppendOutcome } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import { count, duration, sentence } from '../format';
 import { Acks } from '../parts/acks';
@@ -15,7 +15,11 @@ import { progressOf, type SentAppend, waitsFor } from '../state/sent-append';
 import { AppendForm } from './append-form';
 
 export function Append({ view }: { readonly view: ClusterView }) {
-  const { sent } = useConsole();
+  const sent = useConsole().appends.list;
+  const list = useRef<HTMLOListElement>(null);
+  const newestAt = sent.value[0]?.sentAt;
+  // The user must see the outcome of a new append, even after scrolling down to older ones.
+  useLayoutEffect(() => list.current?.scrollTo(0, 0), [newestAt]);
   const nodes = membersOf(view);
   return (
     <Panel title="Append" area="area-append">
@@ -26,7 +30,7 @@ export function Append({ view }: { readonly view: ClusterView }) {
         </p>
       ) : (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a list that scrolls must be reachable by keyboard.
-        <ol class="sent scrolls" aria-label="Appends from this page, newest first" tabIndex={0}>
+        <ol ref={list} class="sent scrolls" aria-label="Appends from this page, newest first" tabIndex={0}>
           {sent.value.map((append) => (
             <Sent key={append.sentAt} append={append} view={view} nodes={nodes} />
           ))}
@@ -66,12 +70,17 @@ function Sent({ append, view, nodes }: SentProps) {
       </p>
       {(outcome === null || outcome.status === 'acknowledged') && <Acks nodes={nodes} acks={acks} />}
       {outcome === null && <Flight append={append} wait={wait} />}
-      {outcome !== null && outcome.status !== 'acknowledged' && (
-        <p class="quiet">
-          {sentence(outcome.detail)} {STORED[String(outcome.stored) as keyof typeof STORED]}
-        </p>
+      {outcome?.status === 'acknowledged' && outcome.repeated === true && (
+        <p class="quiet">The log already had this entry, so nothing new was stored.</p>
       )}
-      {outcome?.status === 'unknown' && <Retry append={append} />}
+      {outcome !== null && outcome.status !== 'acknowledged' && (
+        <>
+          <p class="quiet">
+            {sentence(outcome.detail)} {storedText(outcome)}
+          </p>
+          <Retry append={append} />
+        </>
+      )}
     </li>
   );
 }
@@ -83,18 +92,18 @@ const OUTCOME_LABELS: Readonly<Record<AppendOutcome['status'], { readonly tone: 
   unknown: { tone: 'warning', word: 'Unknown' },
 };
 
-const STORED = {
-  true: 'The entry is in the log.',
-  false: 'Nothing was stored.',
-  unknown: 'It may be in the log. A retry with the same id stores it only once.',
-} as const;
+function storedText({ status, stored }: AppendFailure): string {
+  if (stored !== 'unknown') return stored ? 'The master has stored the entry.' : 'Nothing was stored.';
+  const doubt = status === 'refused' ? 'The log was not checked for this id.' : 'It may be in the log.';
+  return `${doubt} A retry with the same id stores it only once.`;
+}
 
 function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: string | null }) {
-  const state = useConsole();
+  const { appends } = useConsole();
   return (
     <p class="flight quiet">
       <span>{wait === null ? 'Sent to the master' : `Waits for ${wait}`}</span>
-      <button type="button" class="button-small" onClick={() => state.stopWaiting(append)}>
+      <button type="button" class="button-small" onClick={() => appends.stopWaiting(append)}>
         Stop waiting
       </button>
     </p>
@@ -102,17 +111,22 @@ function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: 
 }
 
 /**
- * Offers to retry an append whose outcome is unknown. It also shows the id, which the user needs in order to
+ * Offers to retry an append that is not acknowledged. It also shows the id, which the user needs in order to
  * retry at another node.
  */
 function Retry({ append }: { readonly append: SentAppend }) {
-  const state = useConsole();
+  const { appends } = useConsole();
+  const repeat = ({ currentTarget }: { readonly currentTarget: HTMLElement }): void => {
+    // The button disappears with its row, and would lose the keyboard focus.
+    currentTarget.closest('ol')?.focus();
+    void appends.repeat(append);
+  };
   return (
     <p class="flight quiet">
       <span>
         Id <code>{append.request.id}</code>
       </span>
-      <button type="button" class="button-small" onClick={() => void state.repeat(append)}>
+      <button type="button" class="button-small" onClick={repeat}>
         Send again
       </button>
     </p>

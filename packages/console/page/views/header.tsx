@@ -38,6 +38,11 @@ export function Header() {
         {!isLab && <a href="docs">HTTP API</a>}
         {hasNode() && <a href={isLab ? '#' : '#lab'}>{isLab ? 'Live cluster' : 'Lab'}</a>}
       </nav>
+      {state.link.value !== 'connecting' && state.source.hasToken && (
+        <button type="button" class="button-small" onClick={() => void state.signOut()}>
+          Sign out
+        </button>
+      )}
       <ThemeSwitch />
     </header>
   );
@@ -78,7 +83,7 @@ function ConnectionStatus({ state }: { readonly state: ConsoleState }) {
             state.tokenQuestion.value = link.message;
           }}
         >
-          Enter a token
+          Sign in
         </button>
       )}
     </span>

@@ -1,6 +1,8 @@
-/** Shows the dialog that asks for an access token, with the reason that the node gave for its refusal. */
-import { useEffect, useId, useRef } from 'preact/hooks';
+/** Shows the sign-in dialog, with the reason why a token is needed. It stays open until a token is accepted. */
+import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { pastedToken } from '#console/model/pasted-token';
+import { Refusal } from '#console/model/source';
+import { sentence } from '../format';
 import { useConsole } from '../state/console-state';
 
 export function TokenDialog() {
@@ -8,40 +10,47 @@ export function TokenDialog() {
   const question = state.tokenQuestion.value;
   const dialog = useRef<HTMLDialogElement>(null);
   const title = useId();
+  const field = useRef<HTMLInputElement>(null);
+  const [failure, setFailure] = useState('');
   useEffect(() => {
     const { current } = dialog;
     if (question !== null && current?.open === false) current.showModal();
     if (question === null) current?.close();
   }, [question]);
-  const submit = (event: SubmitEvent) => {
+  const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
-    if (!(event.currentTarget instanceof HTMLFormElement)) return;
-    const token = pastedToken(String(new FormData(event.currentTarget).get('token') ?? ''));
-    event.currentTarget.reset();
-    state.useToken(token);
+    setFailure('');
+    try {
+      await state.signIn(pastedToken(field.current?.value ?? ''));
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      setFailure(sentence(error.message));
+      field.current?.focus();
+      field.current?.select();
+    }
+  };
+  const reset = (): void => {
+    state.tokenQuestion.value = null;
+    field.current?.form?.reset();
+    setFailure('');
   };
   return (
-    <dialog
-      ref={dialog}
-      aria-labelledby={title}
-      onClose={() => {
-        state.tokenQuestion.value = null;
-      }}
-    >
-      <form onSubmit={submit}>
-        <h2 id={title}>The node requires a token</h2>
-        <p class="quiet">{question}</p>
+    <dialog ref={dialog} aria-labelledby={title} onClose={reset}>
+      <form onSubmit={(event) => void submit(event)}>
+        <h2 id={title}>Sign in</h2>
+        <p>{question !== null && sentence(question)}</p>
         <label class="field">
           <span>Token</span>
-          <input name="token" type="password" required autocomplete="off" />
+          <input ref={field} name="token" type="password" required autocomplete="off" />
         </label>
-        <p class="quiet">It is kept until this tab is closed.</p>
+        <output class="outcome tone-bad">{failure}</output>
+        <p class="quiet">The token is kept until you sign out or close this tab.</p>
         <div class="dialog-ends">
           <button type="button" onClick={() => dialog.current?.close()}>
             Not now
           </button>
           <button type="submit" class="button-strong">
-            Use it
+            Sign in
           </button>
         </div>
       </form>

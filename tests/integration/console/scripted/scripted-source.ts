@@ -54,7 +54,7 @@ export class ScriptedSource implements ClusterSource {
     };
   }
 
-  useToken(token: string): void {
+  async useToken(token: string | null): Promise<void> {
     this.asked.push(['useToken', token]);
   }
 

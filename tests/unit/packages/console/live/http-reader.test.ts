@@ -24,7 +24,7 @@ test('a partly trimmed stream yields its retained entries', async () => {
 
 test.each([
   ['trimmed', 'starts at seq 35', trimmed],
-  ['token', 'wrong token', () => Response.json({ detail: 'wrong token' }, { status: 401 })],
+  ['token', 'does not accept it', () => Response.json({ detail: 'wrong token' }, { status: 401 })],
   ['refused', 'Cannot read from node "master"', () => new Response('', { status: 502 })],
   ['unreachable', 'incomplete', () => new Response(line(5), { headers: { 'Rlog-Count': '2' } })],
 ])('a failed read is a refusal of the kind %s', async (kind, text, answer) => {

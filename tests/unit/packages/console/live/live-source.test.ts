@@ -27,6 +27,7 @@ class Page {
     const tokens = {
       getItem: (key: string) => this.stored.get(key) ?? null,
       setItem: (key: string, value: string) => void this.stored.set(key, value),
+      removeItem: (key: string) => void this.stored.delete(key),
     };
     const connect = () => this.port as unknown as MessagePort;
     this.source = new LiveSource({ baseUrl: BASE_URL, connect, tokens });
@@ -101,12 +102,28 @@ test('whoever subscribes later is told at once', () => {
 test('a token that the user gives is kept for the tab, and sent with everything', async () => {
   page.tell({ refusal: { kind: 'token', message: 'send a token' } });
   expect([page.views.at(-1), page.refusals.at(-1)?.kind]).toEqual([null, 'token']);
-  page.source.useToken('secret');
+  page.answers = () => [200, {}];
+  await page.source.useToken('secret');
   expect(page.posted.at(-1)).toEqual({ baseUrl: BASE_URL, token: 'secret' });
   expect([...page.stored.values()]).toEqual(['secret']);
   page.answers = () => [200, []];
   await page.source.entries('secondary-2', 1, 10);
   expect(page.asked.at(-1)?.init.headers).toMatchObject({ Authorization: 'Bearer secret' });
+});
+
+test.each([
+  ['a typo', 'secrte', 'does not accept it'],
+  ['curly quotes', '“secret”', '“ (U+201C)'],
+  ['an en dash', 'se–cret', '– (U+2013)'],
+])('a token with %s is refused, and the token that worked stays until the user signs out', async (_, token, why) => {
+  page.answers = () => [200, {}];
+  await page.source.useToken('secret');
+  page.answers = () => [401, { detail: 'send the header "Authorization: Bearer <token>"' }];
+  const refusal = { kind: 'token', message: expect.stringContaining(why) };
+  await expect(page.source.useToken(token)).rejects.toMatchObject(refusal);
+  expect([[...page.stored.values()], page.posted.at(-1).token]).toEqual([['secret'], 'secret']);
+  await page.source.useToken(null);
+  expect([page.stored.size, page.posted.at(-1).token, page.source.hasToken]).toEqual([0, null, false]);
 });
 
 test('what is for another node goes through the one that serves the page', async () => {
@@ -140,13 +157,24 @@ describe('an append', () => {
   const receipt = { seq: 5, w: 3, acks: ['master', 'secondary-1', 'secondary-2'] };
   const taken = jest.fn();
   const append = (request: Partial<AppendRequest> = {}, signal = new AbortController().signal) =>
-    page.source.append({ ...APPEND, ...request }, signal, taken);
+    page.source.append({ ...APPEND, ...request }, signal, { onReceipt: taken });
 
   beforeEach(() => page.tell({ state: knownState() }));
 
   test.each<[status: number, body: object, outcome: object]>([
     [201, receipt, { status: 'acknowledged', ...receipt }],
-    [503, { detail: 'read-only', stored: false }, { status: 'refused', stored: false, detail: 'read-only' }],
+    [200, receipt, { status: 'acknowledged', repeated: true }],
+    [
+      503,
+      { type: '/problems/no-quorum', detail: 'read-only', stored: false },
+      { status: 'refused', stored: false, detail: 'read-only' },
+    ],
+    [
+      503,
+      { type: '/problems/no-master', stored: 'unknown', appended: false },
+      { status: 'refused', stored: 'unknown' },
+    ],
+    [429, { error: 'said by a proxy' }, { status: 'refused', stored: 'unknown' }],
     [504, { detail: 'late', stored: true, seq: 5 }, { status: 'timeout', stored: true, seq: 5 }],
     [503, { detail: 'deposed', stored: 'unknown', seq: 5 }, { status: 'unknown', stored: 'unknown', seq: 5 }],
   ])('that is answered with %i', async (status, body, outcome) => {
@@ -219,6 +247,16 @@ describe('an append', () => {
     expect(outcome).toMatchObject({ status: 'unknown', detail: 'the log went on without it' });
   });
 
+  test.each([
+    ['finds no master', () => [503, { type: '/problems/no-master', stored: false }]],
+    ['is refused its token', () => [401, { stored: false }]],
+    ['gets no answer', () => Promise.reject(new TypeError('failed to fetch'))],
+  ])('whose poll %s is unknown, and keeps its seq', async (_, poll) => {
+    const timedOut = [504, { seq: 7, w: 3, acks: ['master'], stored: true }];
+    const outcome = await polled((path) => (path.includes('/replication') ? poll() : timedOut));
+    expect(outcome).toMatchObject({ status: 'unknown', stored: 'unknown', seq: 7 });
+  });
+
   test('does not poll after a 504 that no node has sent', async () => {
     expect(await polled(() => [504, null])).toMatchObject({ status: 'unknown', detail: 'The node answered 504.' });
   });
@@ -227,7 +265,7 @@ describe('an append', () => {
 test('an append carries its stream, type and expected version, and may leave w to the master', async () => {
   const page = new Page();
   const request = { ...APPEND, w: null, stream: 'orders', type: 'paid', expectedVersion: 0 };
-  const append = () => page.source.append(request, new AbortController().signal, () => undefined);
+  const append = () => page.source.append(request, new AbortController().signal, {});
   page.answers = () => [201, { seq: 5, version: 1, w: 2, acks: [] }];
   expect(await append()).toMatchObject({ status: 'acknowledged', version: 1 });
   const body = { message: 'm', id: 'a', stream: 'orders', type: 'paid', expectedVersion: 0 };

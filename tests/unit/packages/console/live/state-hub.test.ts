@@ -111,14 +111,22 @@ test('a new stream knows nothing of the nodes of the stream before it', async ()
   await eventually('told again', () => expect(Object.keys(tabs[0]?.told[1]?.state.nodes)).toEqual(['a']));
 });
 
-test('a node that asks for a token is not asked again without another one', async () => {
-  answer = () => Response.json({ detail: 'send a token' }, { status: 401 });
-  tabs[0]?.ask({ baseUrl: BASE_URL, token: null });
-  const refusal = { kind: 'token', message: 'send a token' };
-  await eventually('refused', () => expect(tabs[0]?.told).toEqual([{ state: null, refusal }]));
-  answer = ({ body }) => new Response(body);
+test('a refused token is tried again, because the node may come to accept it', async () => {
+  answer = () => Response.json({ detail: 'send the header' }, { status: 401 });
   tabs[0]?.ask({ baseUrl: BASE_URL, token: 'x' });
-  await eventually('a stream', () => expect(streams.map(({ token }) => token)).toEqual([undefined, 'Bearer x']));
+  const refusal = { kind: 'token', message: 'The token is no longer accepted.' };
+  await eventually('refused', () => expect(tabs[0]?.told[0]).toEqual({ state: null, refusal }));
+  answer = (stream) => {
+    stream.send(event(3));
+    return new Response(stream.body);
+  };
+  await eventually('it is accepted', () => expect(appliedIn(tabs[0] as Tab).at(-1)).toBe(3));
+});
+
+test('a stored token that cannot be sent is refused, and is not taken for a failure of the node', async () => {
+  tabs[0]?.ask({ baseUrl: BASE_URL, token: '“x”' });
+  await eventually('refused', () => expect(tabs[0]?.told[0]?.refusal?.kind).toBe('token'));
+  expect(streams).toEqual([]);
 });
 
 test('a node that is gone is tried again', async () => {

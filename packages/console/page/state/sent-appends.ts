@@ -1,0 +1,116 @@
+/** Sends the page's appends, and keeps the list of them and the text of the append form. */
+import { type ReadonlySignal, signal } from '@preact/signals';
+import { type AppendOutcome, type AppendRequest, type ClusterSource, Refusal } from '#console/model/source';
+import type { ClusterView } from '#console/model/view';
+import { randomId } from './random-id';
+import { mayBeInLog, overallOutcome, type SentAppend } from './sent-append';
+
+/** The number of recent appends that are listed. Older appends are also kept while they are in flight. */
+const SENT_MAX = 50;
+
+export class SentAppends {
+  /** The texts of the append form by field name. They outlive the form, which only the overview has. */
+  readonly draft = signal<Readonly<Record<string, string>>>({});
+  private readonly appends = signal<readonly SentAppend[]>([]);
+  private readonly cancels = new Map<SentAppend['request'], AbortController>();
+
+  /** @param onTokenRefused called with the reason if the node wants another token */
+  constructor(
+    private readonly source: Pick<ClusterSource, 'append'>,
+    private readonly onTokenRefused: (reason: string) => void,
+  ) {}
+
+  /** The appends that this page has sent, newest first. */
+  get list(): ReadonlySignal<readonly SentAppend[]> {
+    return this.appends;
+  }
+
+  edit(field: string, text: string): void {
+    this.draft.value = { ...this.draft.value, [field]: text };
+  }
+
+  /**
+   * Sends the form's append, and clears the form's message. A refused message returns to the form, unless the
+   * user has begun another.
+   */
+  async submit(request: AppendRequest): Promise<void> {
+    this.edit('message', '');
+    const outcome = await this.send({ ...request, id: request.id ?? randomId() });
+    const isRefused = outcome?.status === 'refused' && outcome.stored === false;
+    if (isRefused && this.draft.value.message === '') this.edit('message', request.message);
+  }
+
+  /** Retries a finished append with the same id. The new attempt replaces the old one in the list. */
+  async repeat(former: SentAppend): Promise<void> {
+    // Submitting the returned message as well would store it a second time, under a new id.
+    if (former.outcome?.status === 'refused' && this.draft.value.message === former.request.message)
+      this.edit('message', '');
+    const sending = this.send({ ...former.request });
+    this.remove(former);
+    await sending;
+  }
+
+  /** Stops waiting for an append in flight, whose outcome becomes `unknown`. */
+  stopWaiting({ request }: SentAppend): void {
+    this.cancels.get(request)?.abort();
+  }
+
+  /** Remembers which appends the master lists as waiting, because it has then stored them. */
+  observe({ waiting }: ClusterView): void {
+    for (const sent of this.appends.value) {
+      const isNew = sent.outcome === null && sent.receipt === null;
+      const receipt = isNew ? waiting.find(({ id }) => id === sent.request.id) : undefined;
+      if (receipt !== undefined) this.update(sent, { receipt });
+    }
+  }
+
+  /** Forgets all appends and the form's texts. */
+  clear(): void {
+    for (const sent of this.appends.value) this.stopWaiting(sent);
+    this.appends.value = [];
+    this.draft.value = {};
+  }
+
+  /** Resolves with the append's outcome, or with null if the append has left the list meanwhile. */
+  private async send(request: SentAppend['request']): Promise<AppendOutcome | null> {
+    const earlier = this.appends.value.filter(
+      (each) => each.request.id === request.id && each.request.message === request.message,
+    );
+    const mayBeStored = earlier.some(mayBeInLog);
+    const sent: SentAppend = { request, sentAt: performance.now(), mayBeStored, receipt: null, outcome: null };
+    const controller = new AbortController();
+    this.cancels.set(request, controller);
+    this.appends.value = [sent, ...this.appends.value].filter(({ outcome }, at) => outcome === null || at < SENT_MAX);
+    const last = await this.attempt(sent, controller.signal);
+    this.cancels.delete(request);
+    const current = this.appends.value.find((each) => each.request === request);
+    if (current === undefined) return null;
+    const outcome = overallOutcome(current, last);
+    this.update(sent, { outcome });
+    return outcome;
+  }
+
+  private async attempt(sent: SentAppend, signal: AbortSignal): Promise<AppendOutcome> {
+    try {
+      return await this.source.append(sent.request, signal, {
+        onReceipt: (receipt) => this.update(sent, { receipt }),
+        onDiscarded: () => this.remove(sent),
+      });
+    } catch (error) {
+      const failed = { seq: null, stored: 'unknown', elapsedMs: performance.now() - sent.sentAt } as const;
+      if (signal.aborted) return { ...failed, status: 'unknown', detail: 'You stopped waiting.' };
+      if (!(error instanceof Refusal)) throw error;
+      if (error.kind === 'token') this.onTokenRefused(error.message);
+      if (error.kind === 'unreachable') return { ...failed, status: 'unknown', detail: error.message };
+      return { ...failed, status: 'refused', detail: error.message, appended: false };
+    }
+  }
+
+  private update({ request }: SentAppend, known: Partial<SentAppend>): void {
+    this.appends.value = this.appends.value.map((each) => (each.request === request ? { ...each, ...known } : each));
+  }
+
+  private remove({ request }: SentAppend): void {
+    this.appends.value = this.appends.value.filter((each) => each.request !== request);
+  }
+}
