@@ -398,10 +398,10 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
    * @param standbys the standby masters that are up
    */
   whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {
-    const { head, commit, phaseName } = this;
+    const { firstVisible: first, head, commit, phaseName } = this;
     const canReadmit = this.raft.leader?.canReadmit === true;
     const refusal = phaseName === 'leader' ? null : this.refusal(now);
-    return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys, canReadmit });
+    return refusal ?? this.state.membership.whatIf(lost, { first, head, commit, standbys, canReadmit });
   }
 
   /** The names of this node, its members, and any other voters. */

@@ -12,7 +12,7 @@ import type { MasterView } from '../core/view';
  * @param timestampNow returns the current time by the clock that stamps new entries
  */
 export async function exposureNow(
-  view: Pick<MasterView, 'head' | 'commit' | 'voters' | 'outline'>,
+  view: Pick<MasterView, 'firstVisible' | 'head' | 'commit' | 'voters' | 'outline'>,
   members: readonly { readonly acked: number | null }[],
   store: Pick<LogStore, 'read'>,
   timestampNow: () => number,
@@ -24,6 +24,7 @@ export async function exposureNow(
   const appendedAt = records.map(({ bytes }) => Date.parse(entryOf(bytes).ts));
   const oldestMs = Math.max(0, ...appendedAt.map((at) => timestampNow() - at));
   return exposure({
+    first: view.firstVisible,
     head,
     commit,
     acked: members.flatMap(({ acked }) => acked ?? []),

@@ -46,11 +46,11 @@ export class MasterReporter {
     const now = this.clock.now();
     const health = this.parts.health();
     const members = this.parts.members(now);
-    const { head, commit, voters } = view;
+    const { firstVisible: first, head, commit, voters } = view;
     const acked = members.flatMap((member) => member.acked ?? []);
     const oldestAppendedAt = this.oldest.appendedAt();
     // `exposure` asks for the age of the oldest entry, but the two counts do not depend on it.
-    const { masterOnly, belowMajority } = exposure({ head, commit, acked, voters: voters.length, oldestMs: 0 });
+    const { masterOnly, belowMajority } = exposure({ first, head, commit, acked, voters: voters.length, oldestMs: 0 });
     return {
       atMs: this.clock.timeOf(now),
       role: 'master',
@@ -58,7 +58,7 @@ export class MasterReporter {
       status: health.status,
       log: health.log,
       epoch: health.epoch,
-      first: view.firstVisible,
+      first,
       applied: head,
       commit,
       leader: this.leader(health),

@@ -14,6 +14,8 @@ export interface Exposure {
 }
 
 interface Positions {
+  /** The seq of the first retained entry. Trimmed entries cannot be lost. The default is 1. */
+  readonly first?: number;
   readonly head: number;
   readonly commit: number;
   /** The seq up to which each member is known to hold the log. All are 0 at the start of a leadership. */
@@ -24,7 +26,7 @@ interface Positions {
 }
 
 /** Returns the exposure for these positions, which are seqs and not indexes. */
-export function exposure({ head, commit, acked, voters, oldestMs }: Positions): Exposure {
-  const held = Math.max(0, ...acked, voters > 1 ? commit : 0);
+export function exposure({ first = 1, head, commit, acked, voters, oldestMs }: Positions): Exposure {
+  const held = Math.max(first - 1, ...acked, voters > 1 ? commit : 0);
   return { masterOnly: Math.max(0, head - held), belowMajority: head - commit, oldestMs };
 }

@@ -216,7 +216,7 @@ export class Membership {
    * Returns what would be left if these nodes were lost now, together with their disks (what-if.ts).
    * @param log The facts that the caller knows and this class does not.
    */
-  whatIf(lost: readonly string[], log: Pick<Copies, 'head' | 'commit' | 'standbys' | 'canReadmit'>): WhatIf {
+  whatIf(lost: readonly string[], log: Pick<Copies, 'first' | 'head' | 'commit' | 'standbys' | 'canReadmit'>): WhatIf {
     const { self, members, settings, nodes } = this;
     return whatIf(lost, {
       ...log,

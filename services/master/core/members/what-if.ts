@@ -44,6 +44,8 @@ export interface Copies {
   readonly voters: number;
   /** The number of nodes, which includes the master. */
   readonly nodes: number;
+  /** The seq of the first retained entry. Trimmed entries cannot be lost. The default is 1. */
+  readonly first?: number;
   /** The seq of the master's last durable entry. */
   readonly head: number;
   /** The seq up to which entries are committed. */
@@ -83,8 +85,9 @@ export function whatIf(lost: readonly string[], log: Copies): WhatIf {
   const canElect = voters.length >= required && leaders.length > 0;
   const canCommit = voters.filter(({ isUp }) => isUp).length >= required && hasLiveLeader;
   const hasQuorum = left.filter(({ isUp }) => isUp).length >= majority(log.nodes);
-  const kept = hasMaster ? log.head : Math.min(log.head, keptWithoutMaster(left, log));
-  const atRisk = kept < log.head ? { from: kept + 1, to: log.head, count: log.head - kept } : null;
+  const kept = hasMaster ? log.head : keptWithoutMaster(left, log);
+  const from = Math.max(kept + 1, log.first ?? 1);
+  const atRisk = from <= log.head ? { from, to: log.head, count: log.head - from + 1 } : null;
   const writable = log.needsQuorum ? hasQuorum && canCommit : hasMaster;
   const found = { canElect, canCommit, writable, atRisk };
   const successors = hasMaster ? null : leaders.map(({ node }) => node);

@@ -14,3 +14,8 @@ test('the commit of a sole voter protects nothing', () => {
   const alone = { ...POSITIONS, commit: 10, acked: [0, 0], voters: 1, oldestMs: 0 };
   expect(exposure(alone)).toEqual({ masterOnly: 10, belowMajority: 0, oldestMs: 0 });
 });
+
+test('trimmed entries are not exposed', () => {
+  const alone = { first: 8, head: 10, commit: 10, acked: [], voters: 1, oldestMs: 0 };
+  expect(exposure(alone)).toMatchObject({ masterOnly: 3 });
+});

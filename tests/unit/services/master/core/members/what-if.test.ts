@@ -99,3 +99,9 @@ test('no election can lose more than is said to be at risk, and one can lose tha
     expect(20 - (whatIf(lost, log).atRisk?.count ?? 0)).toBe(worstWinner(left, required));
   }
 });
+
+test('trimmed entries are not at risk', () => {
+  const lost = ['master', 's1', 's2'];
+  expect(whatIf(lost, { ...LOG, first: 8 }).atRisk).toEqual({ from: 8, to: 10, count: 3 });
+  expect(whatIf(lost, { ...LOG, first: 11 }).atRisk).toBeNull();
+});
