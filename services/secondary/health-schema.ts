@@ -29,6 +29,10 @@ export const SECONDARY_HEALTH = z
       .strictObject({ master: z.string(), log: z.string().nullable() })
       .exactOptional()
       .describe('While foreign: the master that it met, and the log of that master.'),
+    master: z
+      .strictObject({ node: z.string(), httpUrl: z.string() })
+      .exactOptional()
+      .describe('The master that it follows; absent: none was heard lately.'),
     lagging: z
       .literal(true)
       .exactOptional()

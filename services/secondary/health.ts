@@ -40,6 +40,7 @@ export function secondaryHealth({
 }: HealthParts): SecondaryHealth {
   const { firstVisible: first, applied, head, epoch, status, identity, foreignMaster, differsAt } = view;
   const { blocked, consuming, redelivered, dropped, malformed, trouble } = broker;
+  const master = view.leaderAt(now);
   const foreign =
     foreignMaster === null
       ? {}
@@ -53,12 +54,13 @@ export function secondaryHealth({
     status: status === 'ok' ? storeStatus(shortage, losses) : status,
     log: identity === null ? null : logIdOf(identity),
     ...foreign,
+    ...(master === null ? {} : { master }),
     format: view.outline.format,
     epoch,
     first,
     applied,
     head,
-    lag: view.leaderAt(now) === null ? null : head - applied,
+    lag: master === null ? null : head - applied,
     buffered: view.buffered,
     ...(shortage === null ? {} : { storage: shortage }),
     broker: { connected: view.isConnected, blocked, consuming, ...(trouble === null ? {} : { trouble }) },

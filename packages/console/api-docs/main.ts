@@ -6,7 +6,7 @@
  * in the same tab.
  */
 import './api-docs.css';
-import { pastedToken } from '#console/model/pasted-token';
+import { pastedToken, tokenFault } from '#console/model/pasted-token';
 import { foldParameters } from './fold-parameters';
 import { type Node, send } from './send';
 
@@ -48,15 +48,28 @@ function notice(description: string): Document {
   return { openapi: '3.1.0', info, paths: {}, components } as Document;
 }
 
-async function load(): Promise<Document> {
-  const token = sessionStorage.getItem(TOKEN_KEY);
+/**
+ * Gives an NDJSON example the form of a named example. Swagger UI takes any media type with "json" in its name
+ * for JSON, and would send a plain `example` as one quoted string.
+ */
+function nameNdjsonExample(key: string, value: unknown): unknown {
+  if (key !== 'application/x-ndjson') return value;
+  const { example, ...media } = value as { readonly example?: unknown };
+  return example === undefined ? value : { ...media, examples: { 'One entry in each line': { value: example } } };
+}
+
+/** Loads the node's document. The token is kept only if the node accepts it, so a typo replaces none. */
+async function load(token: string | null): Promise<Document> {
+  if (token !== null && tokenFault(token) !== null)
+    return notice('The token was refused, because tokens are plain ASCII: click **Authorize**.');
   try {
     const headers = token === null ? {} : { Authorization: `Bearer ${token}` };
     const response = await fetch(`${baseUrl}openapi.json`, { headers });
     if (response.status === 401)
       return notice(`${token === null ? 'This node needs a token' : 'The token was refused'}: click **Authorize**.`);
     if (!response.ok) return notice(`\`openapi.json\` returned ${response.status}. Reload the page to retry.`);
-    const served = (await response.json()) as Document;
+    const served = JSON.parse(await response.text(), nameNdjsonExample) as Document;
+    if (token !== null) sessionStorage.setItem(TOKEN_KEY, token);
     // The document can name a server at another origin, such as PUBLIC_URL. The page is not allowed to call
     // other origins, so this node replaces that server.
     const loaded = { ...served, servers: [{ url: baseUrl.slice(0, -1) }] };
@@ -71,9 +84,8 @@ async function load(): Promise<Document> {
 function keepToken(show: (shown: Document) => void): object {
   const authorize = (original: (given: unknown) => unknown) => (given: { token?: { value?: string } }) => {
     const token = pastedToken(given.token?.value ?? '');
-    const isNew = token !== sessionStorage.getItem(TOKEN_KEY);
-    sessionStorage.setItem(TOKEN_KEY, token);
-    if (isNew && Object.keys(paths).length === 0) void load().then(show);
+    const isShown = Object.keys(paths).length > 0;
+    if (token !== sessionStorage.getItem(TOKEN_KEY)) void load(token).then((loaded) => isShown || show(loaded));
     return original({ token: { ...given.token, value: token } });
   };
   const logout = (original: (given: unknown) => unknown) => (given: unknown) => {
@@ -86,7 +98,7 @@ function keepToken(show: (shown: Document) => void): object {
 async function start(): Promise<void> {
   const viewer: Viewer = SwaggerUIBundle({
     dom_id: '#swagger-ui',
-    spec: await load(),
+    spec: await load(sessionStorage.getItem(TOKEN_KEY)),
     plugins: [foldParameters, () => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown)))],
     // By default, Swagger UI would load a validator badge from swagger.io.
     validatorUrl: null,

@@ -18,10 +18,16 @@ export interface Node {
   serves(method: string, path: string): boolean;
 }
 
-/** The part of the response to `GET /state` that names the master. */
-interface State {
-  readonly from: string;
-  readonly nodes: Readonly<Record<string, { readonly leader: { node: string; httpUrl: string } | null }>>;
+interface Master {
+  readonly node: string;
+  readonly httpUrl: string;
+}
+
+/** The fields of `GET /health` that name the master: `master` at a secondary, and the others at a standby. */
+interface Health {
+  readonly master?: Master;
+  readonly holder?: string | null;
+  readonly holderUrl?: string | null;
 }
 
 /** Sends a request with the arguments of `fetch`. The URL must lie below `node.baseUrl`. */
@@ -47,11 +53,12 @@ function isRedirect({ type }: Response): boolean {
   return type === 'opaqueredirect';
 }
 
-async function masterOf({ baseUrl }: Node, authorization: string | null): Promise<State['nodes'][string]['leader']> {
-  const response = await fetch(`${baseUrl}state`, { headers: authorization === null ? {} : { authorization } });
+/** Asks `/health`, because every token may read it. Resolves with null if the node knows no master. */
+async function masterOf({ baseUrl }: Node, authorization: string | null): Promise<Master | null> {
+  const response = await fetch(`${baseUrl}health`, { headers: authorization === null ? {} : { authorization } });
   if (!response.ok) return null;
-  const { from, nodes } = (await response.json()) as State;
-  return nodes[from]?.leader ?? null;
+  const { master, holder, holderUrl } = (await response.json()) as Health;
+  return master ?? (holder && holderUrl ? { node: holder, httpUrl: holderUrl } : null);
 }
 
 /**
