@@ -32,6 +32,7 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
   const waiting = appendsAmong(master?.waiting ?? []);
   return {
     atMs: nowMs,
+    clockAheadMs: nowMs - localTime(nowMs, leading),
     log: master?.log ?? live.find(({ report }) => report.log !== null)?.report.log ?? null,
     master: leader.master,
     epoch: master?.epoch ?? highest('epoch'),

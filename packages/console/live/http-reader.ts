@@ -61,6 +61,8 @@ export class HttpReader implements LogReader {
   }
 
   async stream(name: string): Promise<StreamInfo> {
+    // A URL's path cannot hold these names, and the request would reach another route.
+    if (/^\.\.?$/.test(name)) throw new Refusal(`"${name}" is not a stream: a name begins with a letter or digit.`);
     const path = `/streams/${encodeURIComponent(name)}?committed=true`;
     try {
       return (await this.requests.askOrThrow({ node: this.node, path, signal: this.deadline() })) as StreamInfo;

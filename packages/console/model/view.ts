@@ -200,6 +200,8 @@ export interface BrokerView {
 
 export interface ClusterView {
   readonly atMs: number;
+  /** How far the master's clock, which stamps the entries, is ahead of `atMs`. The default is 0. */
+  readonly clockAheadMs?: number;
   /** The id of the log, or null if there is no log yet. */
   readonly log: string | null;
   /** The id of the node that leads the log, or null if no node is known to lead. */

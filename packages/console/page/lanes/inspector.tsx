@@ -4,6 +4,7 @@
  */
 
 import { capitalLabel } from '#console/model/node-label';
+import { sliceWhole } from '#console/model/text';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { count, timestamp } from '../format';
 import { linkTo } from '../messages/address';
@@ -81,7 +82,7 @@ const SHOWN_LENGTH = 2_000;
 function Message({ text }: { readonly text: string }) {
   return (
     <p class="inspector-message" tabIndex={text.length > UNSCROLLED_LENGTH_MAX ? 0 : undefined}>
-      <bdi>{text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text}</bdi>
+      <bdi>{text.length > SHOWN_LENGTH ? `${sliceWhole(text, 0, SHOWN_LENGTH)}…` : text}</bdi>
     </p>
   );
 }

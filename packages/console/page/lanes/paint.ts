@@ -6,6 +6,7 @@
  * States differ in height and shape, not only in colour.
  */
 import type { Entry } from '#console/model/source';
+import { sliceWhole } from '#console/model/text';
 import { count } from '../format';
 import { type CellState, isPositionKnown, type Lane, type Segment, segmentsOf } from './cells';
 import { seqAt, shownRange, tickStep, type Window, xOf } from './window';
@@ -25,7 +26,7 @@ const TEXT_WIDTH_MIN = 34;
 const BOTH_WIDTH_MIN = 50;
 /** From this width on, a cell that is too narrow for its message shows its epoch. */
 const EPOCH_WIDTH_MIN = 22;
-/** The width of the slash at the right end of a cell that differs from the master's. */
+/** The usual width of the slash at the right end of a cell that differs from the master's. */
 const SLASH_WIDTH = 15;
 /** The minimum gap between two labels of the axis, in pixels. */
 const TICK_GAP = 18;
@@ -133,7 +134,7 @@ function paintSegment(
     const isOnDark = globalAlpha === 1 && (state === 'committed' || state === 'other');
     brush.globalAlpha = 1;
     brush.fillStyle = isOnDark ? palette['on-cell'] : palette.ink;
-    paintEntry(brush, state === 'other' ? { ...box, width: box.width - SLASH_WIDTH } : box, entry);
+    paintEntry(brush, state === 'other' ? { ...box, width: box.width - slashWidthOf(box.width) } : box, entry);
     brush.globalAlpha = globalAlpha;
   }
 }
@@ -145,7 +146,9 @@ function paintEntry(brush: Brush, { x, y, width }: Box, { epoch, message }: Entr
   const showsEpoch = width < TEXT_WIDTH_MIN || epochX >= BOTH_WIDTH_MIN;
   const middle = y + CELL_HEIGHT / 2 + 0.5;
   if (showsEpoch && epochX >= 0) brush.fillText(epochText, x + epochX, middle);
-  if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, (showsEpoch ? epochX - 4 : width) - 5), x + 3, middle);
+  const textWidth = (showsEpoch ? epochX - 4 : width) - 5;
+  // The last argument condenses characters that are wider than usual, such as emoji, to the cell's width.
+  if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, textWidth), x + 3, middle, textWidth);
 }
 
 /**
@@ -169,10 +172,11 @@ function paintEmptyEpoch(
 }
 
 /** Returns as much of a message as fits in `width`, with a dot in place of each unprintable character. */
-function fitting(message: string, width: number): string {
+export function fitting(message: string, width: number): string {
   const length = Math.floor(width / CHARACTER_WIDTH);
-  const text = message.slice(0, length + 1).replace(/\p{C}/gu, '·');
-  return text.length > length ? `${text.slice(0, Math.max(1, length - 1))}…` : text;
+  const text = message.length > length ? `${sliceWhole(message, 0, Math.max(2, length - 1))}…` : message;
+  // The zero-width joiner holds an emoji together.
+  return text.replace(/(?!\u200d)\p{C}/gu, '·');
 }
 
 /**
@@ -217,10 +221,20 @@ export function paintCell(brush: Brush, { x, y, width }: Box, state: CellState, 
       fill(palette['odd-mark'], CELL_HEIGHT);
       brush.strokeStyle = palette['on-cell'];
       brush.lineWidth = 1.5;
-      return paintLine(brush, [x + Math.max(1, width - SLASH_WIDTH), y + CELL_HEIGHT - 1, x + width - 1, y + 1]);
+      return paintLine(brush, [
+        x + Math.max(1, width - slashWidthOf(width)),
+        y + CELL_HEIGHT - 1,
+        x + width - 1,
+        y + 1,
+      ]);
     default:
       return state satisfies never;
   }
+}
+
+/** Returns the width of a cell's slash, which is steeper if it would otherwise displace the message. */
+function slashWidthOf(cellWidth: number): number {
+  return cellWidth >= TEXT_WIDTH_MIN ? Math.min(SLASH_WIDTH, Math.max(5, cellWidth - TEXT_WIDTH_MIN)) : SLASH_WIDTH;
 }
 
 function paintLine(brush: Brush, [x1, y1, x2, y2]: readonly [number, number, number, number]): void {

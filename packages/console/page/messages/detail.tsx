@@ -3,6 +3,7 @@
 import { Fragment } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type Entry, isErased, readOne } from '#console/model/log-reader';
+import { sliceWhole } from '#console/model/text';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { count, timestamp } from '../format';
 import { Acks } from '../parts/acks';
@@ -113,7 +114,7 @@ function Body({ text }: { readonly text: string }) {
           </button>
         )}
       </div>
-      <pre tabIndex={text === '' ? undefined : 0}>{isWhole ? shown : shown.slice(0, SHOWN_LENGTH)}</pre>
+      <pre tabIndex={text === '' ? undefined : 0}>{isWhole ? shown : sliceWhole(shown, 0, SHOWN_LENGTH)}</pre>
       {!isWhole && shown.length > SHOWN_LENGTH && (
         <button type="button" onClick={() => setWhole(true)}>
           Show the remaining {count(shown.length - SHOWN_LENGTH)} characters

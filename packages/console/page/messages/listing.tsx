@@ -1,9 +1,9 @@
 /** Shows one page of entries or search results, with buttons to follow, to page and to cancel a search. */
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { count } from '../format';
 import { useConsole } from '../state/console-state';
-import { type Address, filterOf, go, selectionOf } from './address';
+import { type Address, filterOf, go, linkTo, selectionOf } from './address';
 import { newerPage, type Scan, scan } from './reads/scan';
 import { Refused } from './refused';
 import { Table } from './table';
@@ -30,7 +30,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const search = useMemo(() => [selectionKey, text, address.from], [selectionKey, text, address.from]);
   const [cancelledSearch, setCancelledSearch] = useState<unknown>();
   const isCancelled = cancelledSearch === search;
-  const { value: page, refusal } = useRead<Scan>({
+  const { value: latest, refusal } = useRead<Scan>({
     node,
     // `useRead` discards its result when the subject changes. The Pause button sets `address.from`, and must
     // keep the rows and the scroll position. So `address.from` is part of the subject only in a search.
@@ -42,13 +42,19 @@ export function Listing({ view, node, address }: ListingProps) {
     isCancelled,
     run: (reader, report) => scan(reader, { from, stream, text, filter }, report),
   });
+  // While a row has the focus, the rows stay in place. A click whose press and release met different rows
+  // would open nothing, and a focused row that left the page would take the keyboard's position with it.
+  const [held, setHeld] = useState<Scan>();
+  const link = linkTo(address);
+  useEffect(() => setHeld(undefined), [link]);
+  const page = (isFollowing ? held : undefined) ?? latest;
   // The page may have been read before a trim, so rows outside the node's current range are hidden.
   const rows = page?.rows.filter(({ seq }) => seq >= node.first && seq <= node.applied) ?? [];
   // `older` is the seq at which the next older page starts, or 'none' or 'trimmed' if there is no such page.
   const older = page?.older;
   const top = rows[0]?.seq ?? from;
   const isSearching = hasSearchText && page?.progress !== 1 && !isCancelled && refusal === undefined;
-  const followStatus = isFollowing ? 'Following the log' : 'Paused';
+  const followStatus = isFollowing && held === undefined ? 'Following the log' : 'Paused';
   const status = hasSearchText ? searchStatus(page) : followStatus;
   const showNewer = (): Promise<boolean> =>
     state.act(async (source) => {
@@ -91,7 +97,14 @@ export function Listing({ view, node, address }: ListingProps) {
         )}
       </div>
       <Refused refusal={refusal} />
-      {rows.length > 0 && <Table view={view} rows={rows} address={isFollowing ? { ...address, from: top } : address} />}
+      {rows.length > 0 && (
+        <Table
+          view={view}
+          rows={rows}
+          address={isFollowing ? { ...address, from: top } : address}
+          onFocus={(hasFocus) => setHeld(hasFocus ? page : undefined)}
+        />
+      )}
       {rows.length === 0 && refusal === undefined && !isCancelled && (
         <p class="empty first">{page?.progress === 1 ? 'No entries found.' : 'Reading…'}</p>
       )}

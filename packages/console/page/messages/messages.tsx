@@ -3,16 +3,15 @@
  * URL (see address.ts).
  */
 
-import { readOne } from '#console/model/log-reader';
 import { nodeLabel } from '#console/model/node-label';
 import { Refusal } from '#console/model/source';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { list } from '../format';
 import { Panel } from '../parts/panel';
-import { type Address, currentAddress } from './address';
+import { type Address, currentAddress, filterOf, selectionOf } from './address';
 import { Detail } from './detail';
 import { Listing } from './listing';
-import { seqOfId, seqOfTime } from './reads/locate';
+import { nearestSelected, seqOfId, seqOfTime } from './reads/locate';
 import { isLost, nodeToRead } from './reads/replicas';
 import { Refused } from './refused';
 import { StreamFacts } from './stream-facts';
@@ -66,28 +65,25 @@ interface LocatedProps {
 
 /** Resolves the id or time of the address to a seq, and shows the table and the open entry at that seq. */
 function Located({ view, node, address: { id, time, ...given } }: LocatedProps) {
-  const { value: seq = given.seq, refusal } = useRead({
+  // The value is null if no entry matches the filters of a jump by time.
+  const { value: found, refusal } = useRead({
     node,
-    subject: [id, time?.getTime(), given.stream],
+    subject: [id, time?.getTime(), time && selectionOf(given)],
     async run(reader) {
       if (id !== undefined) return seqOfId(reader, id);
       if (time === undefined) return undefined;
       const from = await seqOfTime(reader, { from: node.first, to: node.applied }, time.getTime());
-      if (given.stream === undefined) return from;
-      // The jump goes to the stream's first entry from that time on, or else to its last entry before that
-      // time.
-      const query = { from, stream: given.stream };
-      const nearest = (await readOne(reader, query)) ?? (await readOne(reader, { ...query, order: 'desc' }));
-      return nearest?.seq ?? from;
+      return nearestSelected(reader, { from, stream: given.stream, filter: filterOf(given) });
     },
   });
   if (refusal !== undefined) return <Refused refusal={refusal} />;
-  if (seq === undefined && (id ?? time) !== undefined)
+  if (found === undefined && (id ?? time) !== undefined)
     return (
       <p class="empty" role="status">
         Locating the entry…
       </p>
     );
+  const seq = found ?? given.seq;
   const address = { ...given, seq, from: given.from ?? seq };
   return (
     <>

@@ -5,11 +5,13 @@ import { prefixesOf } from '#protocol/consumer-input';
 import { count } from '../format';
 import { Waiting } from '../streams/consumers';
 import { useClock } from '../streams/use-clock';
+import { useConsumers } from '../streams/use-consumers';
 import { linkTo } from './address';
 import { Refused } from './refused';
 import { useRead } from './use-read';
 
 export function StreamFacts({ node, stream }: { readonly node: NodeView; readonly stream: string }) {
+  const readConsumers = useConsumers(stream);
   const { value, refusal } = useRead({
     node,
     subject: [stream],
@@ -17,8 +19,8 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
     revision: `${node.first} ${node.commit} ${useClock()}`,
     async run(reader) {
       const info = await reader.stream(stream);
-      const listed = info.position === null ? [] : (await reader.consumers()).consumers;
-      return { ...info, consumer: listed.find(({ name }) => name === stream) };
+      const [consumer] = info.position === null ? [] : (await readConsumers(reader)).consumers;
+      return { ...info, consumer };
     },
   });
   if (value === undefined || refusal !== undefined) return <Refused refusal={refusal} />;

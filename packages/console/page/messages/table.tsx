@@ -4,7 +4,7 @@ import { WRITER_HEADER } from '#console/model/log-reader';
 import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView } from '#console/model/view';
 import { count, list, timestamp } from '../format';
-import { inOrder } from '../state/node-states';
+import { membersOf } from '../state/node-states';
 import { type Address, linkTo, selectionOf } from './address';
 import { holdersOf } from './reads/replicas';
 import { patternOf, type Row } from './reads/scan';
@@ -13,13 +13,20 @@ interface TableProps {
   readonly view: ClusterView;
   readonly rows: readonly Row[];
   readonly address: Address;
+  /** Called when a link in the table gets the focus, and when the focus leaves the table. */
+  readonly onFocus: (hasFocus: boolean) => void;
 }
 
-export function Table({ view, rows, address }: TableProps) {
-  const nodes = inOrder(view.nodes).map(({ id }) => id);
+export function Table({ view, rows, address, onFocus }: TableProps) {
+  const nodes = membersOf(view);
   const hasWriters = rows.some(({ writer }) => writer !== undefined);
   return (
-    <table class="messages-table" aria-label="Entries, newest first">
+    <table
+      class="messages-table"
+      aria-label="Entries, newest first"
+      onFocusIn={() => onFocus(true)}
+      onFocusOut={({ currentTarget, relatedTarget }) => onFocus(currentTarget.contains(relatedTarget as Node | null))}
+    >
       <thead>
         <tr>
           {['Seq', 'Time', 'Stream', 'Version', 'Type', ...(hasWriters ? ['Writer'] : []), 'Message', 'Held by'].map(
@@ -40,11 +47,11 @@ export function Table({ view, rows, address }: TableProps) {
               </a>
             </th>
             <td class="quiet">{timestamp(row.ts)}</td>
-            <td class="messages-name messages-stream">
+            <td class="messages-name">
               {row.stream !== undefined && <a href={linkTo({ stream: row.stream })}>{row.stream}</a>}
             </td>
             <td class="messages-name messages-version">{row.version !== undefined && count(row.version)}</td>
-            <td class="messages-name">{row.type}</td>
+            <td class="messages-name">{row.type !== undefined && <bdi>{row.type}</bdi>}</td>
             {hasWriters && (
               <td class="messages-name">
                 {row.writer && (
@@ -60,7 +67,9 @@ export function Table({ view, rows, address }: TableProps) {
               <Preview text={row.preview} sought={address.q} />
             </td>
             <td>
-              <Holders nodes={nodes} holders={holdersOf(view, row)} isCommitted={row.seq <= view.commit} />
+              <a href={linkTo({ ...address, seq: row.seq })} tabIndex={-1}>
+                <Holders nodes={nodes} holders={holdersOf(view, row)} isCommitted={row.seq <= view.commit} />
+              </a>
             </td>
           </tr>
         ))}
@@ -88,7 +97,7 @@ function Holders({ nodes, holders, isCommitted }: HoldersProps) {
       {nodes.map((id) => (
         <i key={id} data-holds={holders.includes(id)} />
       ))}
-      <span>{holders.length === nodes.length ? 'all' : holders.join(', ')}</span>
+      <span>{nodes.every((id) => holders.includes(id)) ? 'all' : holders.join(', ')}</span>
     </span>
   );
 }

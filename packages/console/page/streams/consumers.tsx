@@ -1,38 +1,28 @@
 /** Shows the table of consumers in the Streams view, and refreshes it periodically. */
 
-import type { ConsumerInfo, ConsumerList } from '#console/model/log-reader';
+import type { ConsumerInfo } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
 import { prefixesOf } from '#protocol/consumer-input';
 import { count, duration } from '../format';
 import { linkTo } from '../messages/address';
 import { Refused } from '../messages/refused';
 import { useRead } from '../messages/use-read';
+import { CONSUMERS_MAX, type Consumer } from './progress';
 import { useClock } from './use-clock';
-
-const ROWS_MAX = 200;
-/**
- * A consumer is marked as stalled once an entry has waited this long for it. A standby's takeover or a
- * master's failover takes only a fraction of this time.
- */
-const STALLED_MS = 30_000;
+import { useConsumers } from './use-consumers';
 
 export function Consumers({ node }: { readonly node: NodeView }) {
   const revision = useClock();
-  const { value, refusal } = useRead<ConsumerList>({
-    node,
-    subject: [],
-    revision,
-    run: (reader) => reader.consumers(),
-  });
+  const { value, refusal } = useRead({ node, subject: [], revision, run: useConsumers() });
   if (refusal !== undefined) return <Refused refusal={refusal} />;
   if (value === undefined) return <p class="empty">Reading…</p>;
   const { consumers, incomplete } = value;
   // If there are too many consumers, the table shows those in trouble first, and then those that lag most.
   const shown =
-    consumers.length > ROWS_MAX
+    consumers.length > CONSUMERS_MAX
       ? consumers
           .toSorted((a, b) => Number(troubleOf(b) !== null) - Number(troubleOf(a) !== null) || b.lag - a.lag)
-          .slice(0, ROWS_MAX)
+          .slice(0, CONSUMERS_MAX)
       : consumers;
   return (
     <>
@@ -44,7 +34,7 @@ export function Consumers({ node }: { readonly node: NodeView }) {
       )}
       {shown !== consumers && (
         <p class="messages-note">
-          These {ROWS_MAX} of {count(consumers.length)} consumers lag most. <code>rlog consumers</code> lists all.
+          These {CONSUMERS_MAX} of {count(consumers.length)} consumers lag most. <code>rlog consumers</code> lists all.
         </p>
       )}
       {consumers.length === 0 && incomplete === null && <p class="empty">No consumer has stored a position.</p>}
@@ -70,7 +60,7 @@ export function Consumers({ node }: { readonly node: NodeView }) {
   );
 }
 
-function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
+function Row({ consumer }: { readonly consumer: Consumer }) {
   const { name, input, position, lag, lagExact, trimmed, active } = consumer;
   return (
     <tr>
@@ -91,16 +81,16 @@ function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
 }
 
 /** Shows how long the consumer's oldest unhandled entry has waited, and what is wrong, if anything. */
-export function Waiting({ consumer }: { readonly consumer: ConsumerInfo }) {
+export function Waiting({ consumer }: { readonly consumer: Consumer }) {
   const { waitingMs } = consumer;
   const trouble = troubleOf(consumer);
   const age = ageText(waitingMs);
   return trouble === null ? <span>{age}</span> : <strong class="stalled">{`${age}, ${trouble}`}</strong>;
 }
 
-function troubleOf({ trimmed, waitingMs }: ConsumerInfo): string | null {
+function troubleOf({ trimmed, isStalled }: Consumer): string | null {
   if (trimmed) return 'may have lost input';
-  return (waitingMs ?? 0) >= STALLED_MS ? 'stalled' : null;
+  return isStalled ? 'stalled' : null;
 }
 
 function activeText(active: boolean | null): string {

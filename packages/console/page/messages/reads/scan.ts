@@ -9,6 +9,7 @@
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from '#console/model/log-reader';
 import { isErased, writerOf } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
+import { sliceWhole } from '#console/model/text';
 
 const ROWS_MAX = 50;
 const PREVIEW_LENGTH = 200;
@@ -124,7 +125,7 @@ async function* olderEntries(
   }
 }
 
-function entriesOf(reader: LogReader, query: ReadQuery, filter?: EntryFilter): AsyncIterable<Entry | ScanEnd> {
+export function entriesOf(reader: LogReader, query: ReadQuery, filter?: EntryFilter): AsyncIterable<Entry | ScanEnd> {
   return filter === undefined ? reader.read(query) : reader.matches(query, filter);
 }
 
@@ -161,14 +162,24 @@ export function patternOf(text: string): RegExp {
 }
 
 function matches({ message, stream = '', type = '', headers = {} }: Entry, pattern: RegExp): boolean {
-  return [message, stream, type, ...Object.values(headers)].some((field) => pattern.test(field));
+  return [message, stream, type, ...Object.values(headers)].some((field) => pattern.test(searched(field, pattern)));
 }
 
-function rowOf({ message, headers, ...fields }: Entry, pattern: RegExp): Row {
+/**
+ * Returns the form of a text in which the pattern may match. Many JSON encoders write `ü` as `\u00fc`, so
+ * escapes are decoded unless the text matches as it is.
+ */
+function searched(text: string, pattern: RegExp): string {
+  if (!text.includes('\\') || pattern.test(text)) return text;
+  return text.replace(/(?:\\u[\da-fA-F]{4}|\\["\\/bfnrt])+/g, (escapes) => JSON.parse(`"${escapes}"`) as string);
+}
+
+function rowOf({ message: raw, headers, ...fields }: Entry, pattern: RegExp): Row {
+  const message = searched(raw, pattern);
   const start = Math.max(0, message.search(pattern) - PREVIEW_LEAD);
   const end = start + PREVIEW_LENGTH;
   // The preview is copied character by character, because a slice in V8 would keep the whole message in
   // memory.
-  const preview = [start > 0 ? '…' : '', ...message.slice(start, end), end < message.length ? '…' : ''].join('');
+  const preview = [start > 0 ? '…' : '', ...sliceWhole(message, start, end), end < message.length ? '…' : ''].join('');
   return { ...fields, preview, writer: writerOf({ headers }), ...(isErased({ headers }) && { isErased: true }) };
 }

@@ -1,5 +1,5 @@
 import type { Entry } from '#console/model/log-reader';
-import { seqOfTime } from '#console/page/messages/reads/locate';
+import { nearestSelected, seqOfId, seqOfTime } from '#console/page/messages/reads/locate';
 import { holdersOf, nodeToRead } from '#console/page/messages/reads/replicas';
 import { newerPage, scan } from '#console/page/messages/reads/scan';
 import { UnindexedReader } from '#tests/support/console-reader';
@@ -101,4 +101,35 @@ test('a former master does not hold the entry that replaced its own, and is not 
   expect(holdersOf(view, { seq: 6, epoch: 1 })).toEqual(['master', 'next']);
   expect(holdersOf(view, { seq: 7, epoch: 2 })).toEqual(['next']);
   expect(nodeToRead(view)?.id).toBe('next');
+});
+
+test.each([
+  [{ type: 'paid' }, 11, 1_500],
+  [{ prefix: 'order-' }, 1_501, 1_500],
+  [{ header: 'tenant:acme' }, 1, 10],
+  [{ type: 'unused' }, 700, null],
+])('a jump with the filter %j from seq %d opens seq %s', async (filter, from, seq) => {
+  const wanted = { type: 'paid', stream: 'order-7', headers: { tenant: 'acme' } };
+  const log = logOf(3_000, (each) => (each === 10 || each === 1_500 ? wanted : {}));
+  expect(await nearestSelected(log, { from, filter })).toBe(seq);
+});
+
+test('an id is found as it is typed, or else without the spaces around it', async () => {
+  const log = logOf(3, (seq) => ({ id: ['a', 'a ', 'b'][seq - 1] }));
+  expect(await Promise.all(['a', 'a ', ' b '].map((id) => seqOfId(log, id)))).toEqual([1, 2, 3]);
+});
+
+test.each([
+  ['müller', String.raw`{"name":"M\u00fcller"}`, '{"name":"Müller"}'],
+  ['😀', String.raw`"\ud83d\ude00"`, '"😀"'],
+  ['a/b', String.raw`"a\/b"`, '"a/b"'],
+  [String.raw`\u00fc`, String.raw`"M\u00fcller"`, String.raw`"M\u00fcller"`],
+  ['müller', String.raw`"M\\u00fcller"`, undefined],
+])('a search for %s in %s shows %s', async (text, message, preview) => {
+  const { rows } = await scan(
+    logOf(1, () => ({ message })),
+    { from: 1, text },
+    jest.fn(),
+  );
+  expect(rows[0]?.preview).toBe(preview);
 });
