@@ -56,6 +56,11 @@ function Controls({ lab }: { readonly lab: LabSource }) {
         )}
         {status.isUntouched && firstScene !== undefined && <Invitation first={firstScene} />}
         <TimeBar lab={lab} status={status} />
+        {status.limit !== null && (
+          <p class="lab-problem" role="alert">
+            {status.limit} Rewind with the slider, or <a href={startOf(setup)}>start this cluster again</a>.
+          </p>
+        )}
         <SceneBar lab={lab} titles={titles} scene={status.scene} />
         {status.scene === null && setup?.without !== undefined && (
           <p class="lab-problem">This cluster still runs without the rule “{setup.without}”.</p>
@@ -98,6 +103,12 @@ function Controls({ lab }: { readonly lab: LabSource }) {
 
 /** The setup that the form offers while the lab replays a run of `npm run sim`, which has no setup. */
 const DEFAULT_FORM_SETUP: Setup = { seed: 0, nodes: 3, leaders: 'master' };
+
+/** Returns the link to a new cluster of the same kind, without any acts. */
+function startOf(setup: Setup | null): string {
+  const { nodes, leaders, seed } = setup ?? DEFAULT_FORM_SETUP;
+  return `#lab?nodes=${nodes}&leaders=${leaders}&seed=${seed}`;
+}
 
 /** Returns the sentence that says which invariants are checked, and whether one is violated. */
 function describeChecks({ setup, failure, isFullyChecked }: LabStatus): string {

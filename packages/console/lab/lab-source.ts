@@ -6,7 +6,13 @@
  * uses the methods of `ClusterSource`, as it does for a live cluster. The lab's own controls also use `call`
  * and `perform`.
  */
-import { type AppendOutcome, type AppendRequest, type ClusterSource, Refusal } from '../model/source';
+import {
+  type AppendOutcome,
+  type AppendProgress,
+  type AppendRequest,
+  type ClusterSource,
+  Refusal,
+} from '../model/source';
 import type { ClusterView, Faults } from '../model/view';
 import { randomId } from '../page/state/random-id';
 import type { Act } from './cluster/acts';
@@ -24,6 +30,20 @@ interface Pending {
   readonly reject: (refusal: Refusal) => void;
 }
 
+interface SentAppend {
+  readonly resolve: (outcome: AppendOutcome) => void;
+  readonly onDiscarded: AppendProgress['onDiscarded'] | undefined;
+}
+
+/** The outcome of an append that still waited when its timeline was discarded. */
+const DISCARDED = {
+  status: 'unknown',
+  seq: null,
+  detail: 'The simulation was rewound to before this append.',
+  stored: 'unknown',
+  elapsedMs: 0,
+} as const;
+
 type Listener = Parameters<ClusterSource['subscribe']>[0];
 
 export class LabSource implements ClusterSource {
@@ -36,8 +56,8 @@ export class LabSource implements ClusterSource {
   private view: ClusterView | null = null;
   private readonly listeners = new Set<Listener>();
   private readonly pending = new Map<number, Pending>();
-  /** The functions that resolve the waiting calls of `append`, by entry id. */
-  private readonly appends = new Map<string, (outcome: AppendOutcome) => void>();
+  /** The appends of the present timeline, by the number of their call. */
+  private readonly appends = new Map<number, SentAppend>();
   /** The reason why the worker could not start, or null if `fail` has not been called. */
   private failure: Refusal | null = null;
   private lastCallNumber = 0;
@@ -98,17 +118,17 @@ export class LabSource implements ClusterSource {
    * Appends an entry, and waits for the outcome. Aborting `signal` ends the wait, but does not remove the
    * entry.
    */
-  async append(request: AppendRequest, signal: AbortSignal): Promise<AppendOutcome> {
+  async append(request: AppendRequest, signal: AbortSignal, progress?: AppendProgress): Promise<AppendOutcome> {
     signal.throwIfAborted();
     const id = request.id ?? randomId();
     try {
       return await new Promise((resolve, reject) => {
-        this.appends.set(id, resolve);
+        // The outcome can arrive before the call's own answer, so the next call's number is registered first.
+        this.appends.set(this.lastCallNumber + 1, { resolve, onDiscarded: progress?.onDiscarded });
         signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
         this.perform({ do: 'append', ...request, w: request.w ?? this.view?.defaultW ?? 'all', id }).catch(reject);
       });
     } finally {
-      this.appends.delete(id);
       if (signal.aborted) await this.perform({ do: 'leave', id });
     }
   }
@@ -149,13 +169,19 @@ export class LabSource implements ClusterSource {
         for (const listener of this.listeners) listener(message.view, null);
         return undefined;
       case 'ended':
-        return this.appends.get(message.id)?.(message.outcome);
+        return this.appends.get(message.call)?.resolve(message.outcome);
+      case 'discarded':
+        this.appends.get(message.call)?.onDiscarded?.();
+        this.appends.get(message.call)?.resolve(DISCARDED);
+        this.appends.delete(message.call);
+        return undefined;
       case 'answer':
         this.pending.get(message.call)?.resolve(message.value as never);
         this.pending.delete(message.call);
         return undefined;
       case 'refusal':
         this.pending.get(message.call)?.reject(new Refusal(message.message));
+        this.appends.delete(message.call);
         this.pending.delete(message.call);
     }
   }

@@ -31,27 +31,39 @@ function labAddress(): string | null {
 }
 
 /**
- * Opens the lab's address now, and again whenever it changes. A reader who visits another fragment and
- * returns finds the lab as it was left.
+ * Opens the lab's address now, and again whenever it changes. The address in turn follows a scene's steps. A
+ * reader who visits another fragment and returns finds the lab as it was left.
  */
 function followAddress(source: LabSource): void {
   let opened = labAddress() ?? '';
   let isAway = labAddress() === null;
+  /** The number of addresses that the worker has yet to open. Until then, its states are of the former one. */
+  let opening = 0;
+  const open = (address: string): void => {
+    opened = address;
+    opening += 1;
+    void source.open(address).finally(() => (opening -= 1));
+  };
   const follow = (): void => {
     const address = labAddress();
     const isReturn = isAway && address === opened;
     isAway = address === null;
-    if (address === null || isReturn) return;
-    opened = address;
-    void source.open(address);
+    if (address !== null && !isReturn) open(address);
   };
+  source.subscribe(() => {
+    const address = source.status?.scene?.address ?? opened;
+    // If the URL differs from `opened`, the user has just followed a link, whose `hashchange` is still to come.
+    if (address === opened || opening > 0 || labAddress() !== opened) return;
+    opened = address;
+    history.replaceState(null, '', `${location.href.split('#')[0]}${LAB}${address}`);
+  });
   addEventListener('hashchange', follow);
   // A click on a link to the current fragment fires no `hashchange`. The link must still be reopened, because
-  // the button "Next" and the user's acts change the lab without changing the URL.
+  // time and the user's acts change the lab without changing the URL.
   addEventListener('click', ({ target }) => {
     if (target instanceof HTMLAnchorElement && target.getAttribute('href') === location.hash) follow();
   });
-  void source.open(opened);
+  open(opened);
 }
 
 /** Pauses the simulation while the tab is hidden, where it would use a processor although nobody watches. */

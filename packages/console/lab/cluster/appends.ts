@@ -20,6 +20,9 @@ import { foremostMaster } from './leader';
 
 type Append = ActOf<'append'>;
 
+/** Receives the outcome of each append, except those of the background load. */
+export type OutcomeListener = (id: string, outcome: AppendOutcome, act: Append) => void;
+
 /** A single append that still waits for its answer. */
 interface OpenAppend {
   readonly append: Append;
@@ -34,7 +37,7 @@ interface OpenAppend {
 /** The load's timer interval, in simulated milliseconds. At a high rate, each tick sends several appends. */
 const LOAD_EVERY_MS = 5;
 /** The load stops appending at this seq, because many more entries would fill the memory of a browser tab. */
-const LOAD_SEQ_MAX = 200_000;
+export const LOAD_SEQ_MAX = 200_000;
 
 export class Appends {
   /** The outcome of the latest single append with each id. */
@@ -51,7 +54,7 @@ export class Appends {
 
   constructor(
     private readonly world: World,
-    private readonly onOutcome: (id: string, outcome: AppendOutcome) => void,
+    private readonly onOutcome: OutcomeListener,
   ) {}
 
   get answered(): readonly AnsweredAppends[] {
@@ -144,7 +147,7 @@ export class Appends {
     this.lastEnded = clientOf(append, outcome.status, node);
     if (outcome.status === 'acknowledged') this.acknowledged.push({ id: append.id, client: this.lastEnded });
     this.outcomes.set(append.id, outcome);
-    this.onOutcome(append.id, outcome);
+    this.onOutcome(append.id, outcome, append);
   }
 
   /**

@@ -10,7 +10,7 @@ import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
 import { takenAt } from './entries';
 import { foremostMaster } from './leader';
-import { type NodeContext, nodeView } from './node-view';
+import { deafnessOf, type NodeContext, nodeView } from './node-view';
 
 /** The input of `clusterView`: a simulated world, and the facts that the world itself does not hold. */
 export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct' | 'isUnguarded'> {
@@ -46,7 +46,7 @@ export function clusterView(shown: Shown): ClusterView {
     commit: masterCore?.commit ?? Math.max(0, ...nodes.map(({ commit }) => commit)),
     nodes,
     quorum: masterCore?.commitQuorum ?? null,
-    closed: closedBy(master, world.now),
+    closed: closedBy(master, world),
     exposure: master === null || !isLeading ? null : exposureOf(master, world.now),
     waiting: master === null ? [] : appendsAmong(waitingAt(master)),
     waitingCount: masterCore?.leadership?.clients.entryCount ?? 0,
@@ -70,19 +70,23 @@ function brokerOf(nodes: readonly string[]): ClusterView['broker'] {
 }
 
 /** Returns the reason why an append would be refused now, or null if it would be accepted. */
-function closedBy(master: MasterProcess | null, now: number): Closed | null {
+function closedBy(master: MasterProcess | null, world: World): Closed | null {
   if (master === null) return { reason: 'no-master', detail: 'No master is up.', missing: [] };
-  const refusal = master.machine.view.refusal(now);
+  const refusal = master.machine.view.refusal(world.now);
   if (refusal === null) return null;
   const { problem, detail, missing } = refusal;
+  // A master that hears nobody misses all nodes, although they may be up. They are not to blame.
+  const deafness = deafnessOf(master.node, world).join(' ');
+  if (deafness !== '') return { reason: problem, detail: `The master hears no node. ${deafness}`, missing: [] };
   return { reason: problem, detail, missing: missing.map(({ id }) => id) };
 }
 
 function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): ClusterView['exposure'] {
-  const { head, commit, members, voters } = view;
+  const { firstVisible: first, head, commit, members, voters } = view;
+  const acked = members.map((node) => view.ackedBy(node));
   const oldest = commit < head ? recordAt(disk.durableRecords, view.outline.indexOf(commit + 1)) : undefined;
   const oldestMs = oldest === undefined ? 0 : now - takenAt(oldest);
-  return exposure({ head, commit, acked: members.map((node) => view.ackedBy(node)), voters: voters.length, oldestMs });
+  return exposure({ first, head, commit, acked, voters: voters.length, oldestMs });
 }
 
 function waitingAt({ machine: { view }, disk }: MasterProcess): ClusterView['waiting'] {

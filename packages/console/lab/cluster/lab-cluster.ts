@@ -12,7 +12,7 @@
  *   (packages/simulator/checks/guarantee-ledger.ts).
  */
 
-import type { AppendOutcome, Biography } from '#console/model/source';
+import type { Biography } from '#console/model/source';
 import type { AnsweredAppends, Faults } from '#console/model/view';
 import { BrokenInvariant } from '#simulator/checks/broken-invariant';
 import { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
@@ -21,10 +21,11 @@ import { CALM } from '#simulator/model/faults';
 import { World } from '#simulator/model/world';
 import { type Course, Playback } from '#simulator/playback';
 import { SeededRandom } from '#simulator/seeded-random';
+import { describeAct } from '../traffic/act-wording';
 import { Journal } from '../traffic/journal';
 import { Traffic } from '../traffic/traffic';
 import type { Act, TimedAct } from './acts';
-import { Appends } from './appends';
+import { Appends, type OutcomeListener } from './appends';
 import { LabChecker, withoutChecks } from './lab-checker';
 import { NodeFaults } from './node-faults';
 import { perform } from './performing';
@@ -55,10 +56,9 @@ export class LabCluster implements Stage {
   private readonly patchCores: () => readonly (() => void)[];
   private playback: Playback;
 
-  /** @param onOutcome receives the id and the outcome of each append, except those of the background load */
   constructor(
     readonly setup: Setup,
-    onOutcome: (id: string, outcome: AppendOutcome) => void,
+    onOutcome: OutcomeListener,
   ) {
     const random = new SeededRandom(setup.seed).split('lab');
     const rule = setup.without === undefined ? null : RULES[setup.without];
@@ -126,6 +126,8 @@ export class LabCluster implements Stage {
   /** Records the act, and performs it at the current simulated time. */
   perform(act: Act): void {
     this.acts.push({ atMs: this.world.now, act });
+    const text = describeAct(act);
+    if (text !== null) this.journal.note(text);
     this.attempt(() => perform(act, this));
   }
 

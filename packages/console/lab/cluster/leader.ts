@@ -1,4 +1,4 @@
-/** Picks the master that the lab shows and sends appends to, when several master processes may be up. */
+/** Picks the master that the lab shows and sends appends to, and finds masters that have lost the lock. */
 import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
 
@@ -17,6 +17,17 @@ export function foremostMaster(world: World): MasterProcess | null {
   const leader = inNewestEpoch.find(({ machine }) => machine.view.phaseName === 'leader');
   const preferred = world.options.isPromotable === true ? (leader ?? holder) : (holder ?? leader);
   return preferred ?? inNewestEpoch[0] ?? null;
+}
+
+/**
+ * Returns whether the node believes that it holds the lock, although the broker has forgotten that. The lock
+ * is also the node's reply queue, so it hears no other node until it reconnects.
+ */
+export function hasForgottenLock(node: string, world: World): boolean {
+  const { hasForgotten, holder } = world.broker;
+  const view = world.masterOf(node)?.machine.view;
+  if (!hasForgotten || holder === node || view === undefined) return false;
+  return view.link.connected && !view.leaderStatus.isLockedOut && !view.leaderStatus.hasReleasedLock;
 }
 
 function epochOf({ machine }: MasterProcess): number {

@@ -11,6 +11,7 @@ import { isSame } from '#simulator/model/records';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { SimProcess } from '#simulator/model/sim-process';
 import type { World } from '#simulator/model/world';
+import { hasForgottenLock } from './leader';
 
 /** The facts about the whole cluster that the view of each node needs. */
 export interface NodeContext {
@@ -203,12 +204,22 @@ function queueOf(id: string, world: World): NodeView['queue'] {
   return { messages: messages.length, bytes: messages.reduce((sum, { bytes }) => sum + bytes, 0) };
 }
 
-function troubleOf(id: string, world: World): string | null {
+/** Returns the sentences that say why the node hears no other node. The list is empty if it can hear them. */
+export function deafnessOf(id: string, world: World): readonly string[] {
   const process: SimProcess | undefined = world.processes.get(id);
+  return [
+    ...(process?.isFrozen === true ? ['Its process is frozen.'] : []),
+    ...(world.isBarred(id) || (process !== undefined && !world.broker.isUp) ? ['It cannot reach the broker.'] : []),
+    ...(hasForgottenLock(id, world) ? [FORGOTTEN] : []),
+  ];
+}
+
+const FORGOTTEN = 'The broker has forgotten its lock and reply queue. “Heal all” or a restart makes it reconnect.';
+
+function troubleOf(id: string, world: World): string | null {
   const { full, extraMs } = diskAt(id, world);
   const troubles = [
-    ...(process?.isFrozen === true ? ['Its process is frozen.'] : []),
-    ...(world.isBarred(id) ? ['It cannot reach the broker.'] : []),
+    ...deafnessOf(id, world),
     ...(full ? ['Its disk is full.'] : []),
     ...(extraMs > 0 ? [`Its disk takes ${extraMs / 1000} s longer.`] : []),
   ];
@@ -230,6 +241,7 @@ function injectedFault(id: string, world: World, faults: Faults | null): Injecte
   if (process === undefined) return null;
   if (process.isFrozen) return outage('Frozen');
   if (world.isBarred(id)) return outage('Cut off');
+  if (hasForgottenLock(id, world)) return outage('Lock forgotten');
   if (process.disk.full) return outage('Disk full');
   if (process.disk.extraMs > 0) return impairment('Slow disk');
   if (faults === null) return null;

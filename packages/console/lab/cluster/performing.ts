@@ -15,6 +15,7 @@ import type { Traffic } from '../traffic/traffic';
 import type { Act } from './acts';
 import type { Appends } from './appends';
 import type { LabChecker } from './lab-checker';
+import { hasForgottenLock } from './leader';
 import type { NodeFaults } from './node-faults';
 
 interface ClusterParts {
@@ -163,6 +164,7 @@ function heal(cluster: ClusterParts): void {
     disk.full = false;
     disk.extraMs = 0;
     world.allow(node);
+    if (hasForgottenLock(node, world)) world.broker.severNode(node);
     world.processes.get(node)?.thaw();
     faults.end(node);
     world.start(node);

@@ -52,6 +52,11 @@ function Scene({ lab, scene, nextScene }: SceneProps) {
   const isOver = isStuck || (isMet && at === count - 1);
   // A scene may let the user switch off one rule of the protocol, to see what goes wrong without it.
   const isRemoved = rule?.isRemoved === true;
+  const next = useRef<HTMLButtonElement>(null);
+  // The user who has chosen a scene continues with "Next". A page that embeds the lab keeps its own focus.
+  useEffect(() => {
+    if (navigator.userActivation.hasBeenActive && document.hasFocus()) next.current?.focus({ preventScroll: true });
+  }, [id]);
   const unmetNote = isStuck ? ': this state was not reached' : ' …';
   // `at` counts steps from 0, whereas the page and its links count them from 1.
   const currentStep = at + 1;
@@ -70,11 +75,13 @@ function Scene({ lab, scene, nextScene }: SceneProps) {
         </span>
         <span class="lab-line">
           <a href={linkTo(previousStep, isRemoved)}>{at === 0 ? 'Again' : 'Back'}</a>
+          {/* `disabled` would make the button lose the keyboard focus, so it uses `aria-disabled`. */}
           <button
+            ref={next}
             type="button"
             class="button-strong"
             title={isMet ? undefined : 'Finishes this step at once'}
-            disabled={isOver}
+            aria-disabled={isOver}
             onClick={() => act(() => lab.call('next'))}
           >
             Next
@@ -108,10 +115,7 @@ function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, other }
   useEffect(() => setChecked(isRemoved), [isRemoved]);
   const flip = (): void => {
     setChecked(!isChecked);
-    // The URL may already equal `other`, because the button "Next" changes the step without changing the URL.
-    // Assigning the same fragment would fire no `hashchange`.
-    if (location.hash === other) dispatchEvent(new HashChangeEvent('hashchange'));
-    else location.hash = other;
+    location.hash = other;
   };
   return (
     <p class="lab-rule">

@@ -1,7 +1,7 @@
 /**
  * Renders the controls of simulated time: play, pause, single steps, the slider, the speed and the recorder.
  */
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
 import type { LabStatus } from '../play/calls';
 import { useAct } from './use-act';
@@ -87,6 +87,8 @@ function Recorder({ lab, nowMs }: { readonly lab: LabSource; readonly nowMs: num
   const act = useAct(lab);
   const [fromMs, setFrom] = useState<number | null>(null);
   const [link, setLink] = useState<string | null>(null);
+  const field = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => field.current?.select(), [link]);
   const finish = async (from: number) => {
     const made = `${location.href.split('#')[0]}${await lab.call('link', Math.min(from, nowMs))}`;
     setFrom(null);
@@ -106,13 +108,7 @@ function Recorder({ lab, nowMs }: { readonly lab: LabSource; readonly nowMs: num
         {fromMs === null ? 'Record' : 'Make the link'}
       </button>
       {link !== null && (
-        <input
-          class="lab-link"
-          readOnly
-          aria-label="Link to what was recorded"
-          value={link}
-          ref={(field) => field?.select()}
-        />
+        <input class="lab-link" readOnly aria-label="Link to what was recorded" value={link} ref={field} />
       )}
     </>
   );

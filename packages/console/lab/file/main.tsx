@@ -16,13 +16,12 @@ function startWorker(): Worker {
 
 /** Keeps the code tour's "back" link pointing at the lab address from which the reader came. */
 function rememberWayBack(link: Element): void {
-  const remember = (): void => {
-    if (location.hash.startsWith('#lab')) link.setAttribute('href', location.hash);
-  };
-  addEventListener('hashchange', remember);
+  addEventListener('hashchange', ({ oldURL }) => {
+    const { hash } = new URL(oldURL);
+    if (hash.startsWith('#lab')) link.setAttribute('href', hash);
+  });
   // The lab's address names no element, so the window would stay scrolled as far as it was in the tour.
   link.addEventListener('click', () => scrollTo(0, 0));
-  remember();
 }
 
 chooseTheme(themeChoice());

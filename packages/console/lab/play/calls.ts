@@ -25,7 +25,10 @@ export interface LabCalls {
   pause(): void;
   /** Finishes the scene's current step at once, or begins the next step if the current one is finished. */
   next(): void;
-  /** Pauses, and runs until a state machine has handled an event other than an idle tick. */
+  /**
+   * Pauses, and runs until a state machine has handled an event other than an idle tick. Refuses, and leaves
+   * the time as it is, if no such event is coming.
+   */
   step(): void;
   /** Pauses, and rewinds to before the last event that was not an idle tick. */
   stepBack(): void;
@@ -35,6 +38,7 @@ export interface LabCalls {
   setSlowMotion(isOn: boolean): void;
   /** Runs until a message with an id above `afterId` is in flight, pauses, and returns that message's id. */
   nextMessage(afterId: number): number;
+  /** Performs the act now. The messages `ended` and `discarded` refer to an append by the number of its call. */
   perform(act: Act): void;
   /**
    * Returns a link, from `#lab` on, to the cluster or run at that time. A scene's link names its current
@@ -63,8 +67,10 @@ export type FromWorker =
   | { readonly type: 'answer'; readonly call: number; readonly value: unknown }
   | { readonly type: 'refusal'; readonly call: number; readonly message: string }
   | { readonly type: 'state'; readonly view: ClusterView; readonly status: LabStatus }
-  /** An append of the user or of a scene has an outcome. */
-  | { readonly type: 'ended'; readonly id: string; readonly outcome: AppendOutcome };
+  /** An append that this call has performed has an outcome. A replay may report the outcome again. */
+  | { readonly type: 'ended'; readonly call: number; readonly outcome: AppendOutcome }
+  /** Time has gone back to before the append of this call, or to before its outcome. */
+  | { readonly type: 'discarded'; readonly call: number };
 
 /** The state that the lab's controls show, in addition to the `ClusterView` that live clusters also have. */
 export interface LabStatus {
@@ -89,7 +95,10 @@ export interface LabStatus {
   readonly run: string | null;
   /** The hash of the run's trace so far, as `npm run sim` prints it, or null if no run is shown. */
   readonly hash: string | null;
+  /** Whether time cannot advance, because of a violation, the end of a run, or the lab's limit. */
   readonly isOver: boolean;
+  /** A sentence about the limit of the lab that has been reached, or null if none has. */
+  readonly limit: string | null;
   /** The description of the violated invariant, or null if none was violated. */
   readonly failure: string | null;
   /**
@@ -112,6 +121,8 @@ export interface LabStatus {
 }
 
 export interface SceneStatus extends SceneTitle {
+  /** The part after `#lab` of the link to the current step. */
+  readonly address: string;
   /** The index of the current step, from 0. */
   readonly at: number;
   /** The number of steps. */

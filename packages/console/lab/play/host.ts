@@ -11,6 +11,7 @@ import { foremostMaster } from '../cluster/leader';
 import { SCENES } from '../scenes/all';
 import { readAddress, writeAddress } from './address';
 import type { Call, FromWorker, LabCalls } from './calls';
+import { PageAppends } from './page-appends';
 import { Session } from './session';
 import { labStatus } from './status';
 
@@ -28,8 +29,13 @@ const RATE_WEIGHT = 0.1;
 
 const READ_ONLY = 'This is a replay of a simulation run and cannot be changed. Open a new cluster to act on the nodes.';
 
+const NOTHING_HAPPENS = 'Nothing more happens until you act. Start a node, or choose “Heal all” under “Break things”.';
+
 export class LabHost {
   private readonly session: Session;
+  private readonly appends: PageAppends;
+  /** The number of the call that is being answered. */
+  private call = 0;
   private lastFrameAt: number;
   private stepsPerSecond = 0;
 
@@ -39,11 +45,16 @@ export class LabHost {
     private readonly clock: () => number,
   ) {
     this.lastFrameAt = clock();
-    this.session = new Session((id, outcome) => post({ type: 'ended', id, outcome }));
+    this.appends = new PageAppends(post);
+    this.session = new Session(
+      (_, outcome, act) => this.appends.ended(act, outcome, this.session.nowMs),
+      (fromMs) => this.appends.discard(fromMs),
+    );
   }
 
   /** Answers a call, and then sends the new state unless the call is a query. */
   take({ call, name, args }: Call): void {
+    this.call = call;
     try {
       const run = this.calls[name] as (...args: unknown[]) => unknown;
       this.post({ type: 'answer', call, value: run(...args) });
@@ -81,7 +92,9 @@ export class LabHost {
     play: () => this.session.play(),
     pause: () => this.session.pause(),
     next: () => this.session.next(),
-    step: () => this.session.step(),
+    step: () => {
+      if (!this.session.step()) throw new Error(NOTHING_HAPPENS);
+    },
     stepBack: () => this.session.stepBack(),
     seek: (atMs) => this.session.seek(atMs),
     setSpeed: (speed) => {
@@ -98,7 +111,9 @@ export class LabHost {
     perform: (act) => {
       const parsed = actSchema.safeParse(act);
       if (!parsed.success) throw new Error(`The lab cannot do this: ${z.prettifyError(parsed.error)}`);
-      if (!this.session.perform(parsed.data)) throw new Error(READ_ONLY);
+      const { data } = parsed;
+      const track = (atMs: number) => data.do === 'append' && this.appends.add(data, { call: this.call, atMs });
+      if (!this.session.perform(data, track)) throw new Error(READ_ONLY);
     },
     link: (atMs) => {
       const { link } = this.session;

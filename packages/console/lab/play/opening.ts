@@ -3,9 +3,9 @@
  * the *stage* is the simulation to be played. A stage is a cluster that replays the link's acts, a cluster
  * that plays a scene, or a run of `npm run sim`.
  */
-import type { AppendOutcome } from '#console/model/source';
 import type { Course } from '#simulator/playback';
 import type { TimedAct } from '../cluster/acts';
+import type { OutcomeListener } from '../cluster/appends';
 import { LabCluster } from '../cluster/lab-cluster';
 import { SeedRun } from '../cluster/seed-run';
 import type { Stage } from '../cluster/stage';
@@ -24,9 +24,8 @@ export interface Opened {
 /**
  * Builds the stage at time 0, whichever time or step the address names. Throws an `AddressError` for an
  * unknown scene or step, or for a rule that the scene cannot remove.
- * @param onOutcome receives the id and the outcome of each append, except those of the background load
  */
-export function openStage(address: Address, onOutcome: (id: string, outcome: AppendOutcome) => void): Opened {
+export function openStage(address: Address, onOutcome: OutcomeListener): Opened {
   switch (address.what) {
     case 'run':
       return { stage: new SeedRun(address.wish), cluster: null, scene: null };

@@ -12,8 +12,8 @@
  *
  * This file knows neither workers nor real clocks. The caller (host.ts) says how much real time has passed.
  */
-import type { AppendOutcome } from '#console/model/source';
-import type { Act, TimedAct } from '../cluster/acts';
+import type { Act } from '../cluster/acts';
+import type { OutcomeListener } from '../cluster/appends';
 import type { Stage } from '../cluster/stage';
 import type { ScenePlay } from '../scenes/scene';
 import { type Address, FIRST_ADDRESS, TIME_MS_MAX } from './address';
@@ -23,19 +23,11 @@ import { type Opened, openStage } from './opening';
 const SLICE_MS = 10;
 /** The speed while a message travels in slow motion. A hop of 1 to 3 ms then takes 0.4 to 1.2 s. */
 const SLOW_MOTION_SPEED = 1 / 400;
-/** How long `runToMessage` waits for a message, in simulated milliseconds. It covers several heartbeats. */
-const SILENCE_MS_MAX = 5_000;
-
 /**
- * The outcome of an append that is discarded, because a new timeline has begun or another address was opened.
+ * How far beyond the recorded acts a single step looks for the next event, in simulated milliseconds. It covers
+ * the longest pause of a working node, and a scene's longest step.
  */
-const DISCARDED = {
-  status: 'unknown',
-  seq: null,
-  detail: 'The simulation was rewound to before this append.',
-  stored: false,
-  elapsedMs: 0,
-} as const;
+const SILENCE_MS_MAX = 60_000;
 
 export class Session {
   isPlaying = false;
@@ -57,10 +49,13 @@ export class Session {
   private owedMs = 0;
 
   /**
-   * @param onOutcome receives the id and the outcome of each append, except those of the background load.
-   * After a rewind, it may receive the same outcome again.
+   * @param onOutcome may receive the same outcome again after a rewind
+   * @param onRewind receives the time from which on all that has happened is undone
    */
-  constructor(private readonly onOutcome: (id: string, outcome: AppendOutcome) => void) {
+  constructor(
+    private readonly onOutcome: OutcomeListener,
+    private readonly onRewind: (fromMs: number) => void = () => undefined,
+  ) {
     this.opened = openStage(this.address, onOutcome);
   }
 
@@ -89,6 +84,11 @@ export class Session {
     return this.seekTargetMs !== null;
   }
 
+  /** Whether time has reached the lab's limit. Only a rewind or another address lets it pass again. */
+  get isAtLimit(): boolean {
+    return this.nowMs >= TIME_MS_MAX;
+  }
+
   /** Whether the default cluster is shown: the link had no parameters, and the user has not acted yet. */
   get isUntouched(): boolean {
     return this.address === FIRST_ADDRESS;
@@ -103,7 +103,7 @@ export class Session {
   /** Replaces the stage. If the address is invalid, throws an `AddressError` and changes nothing. */
   open(address: Address): void {
     const opened = openStage(address, this.onOutcome);
-    this.reportDiscarded(this.actsAfter(0));
+    this.onRewind(0);
     this.address = address;
     this.opened = opened;
     this.pause();
@@ -114,7 +114,7 @@ export class Session {
 
   /** Starts playing. In a scene, playing stops again when the current step is finished. */
   play(): void {
-    this.isPlaying = !this.stage.isOver;
+    this.isPlaying = !this.stage.isOver && !this.isAtLimit;
     // The next step begins a millisecond later, which slow motion would turn into a visible wait.
     if (this.scene?.isMet === true) this.stage.runUntil(this.nowMs + 1);
   }
@@ -139,40 +139,41 @@ export class Session {
    * Starts a seek to an earlier or later time. The following calls of `pass` run there as fast as they can.
    */
   seek(atMs: number): void {
-    if (atMs < this.nowMs) this.opened = openStage(this.address, this.onOutcome);
+    if (atMs < this.nowMs) {
+      this.restart();
+      this.onRewind(atMs);
+    }
     this.seekTargetMs = Math.min(atMs, TIME_MS_MAX);
   }
 
-  /** Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick. */
-  step(): void {
-    this.pause();
-    this.runToBusyStep(this.stage.world.trace.busySteps + 1);
+  /**
+   * Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick. Returns
+   * false, at the same time as before, if nothing is going to happen.
+   */
+  step(): boolean {
+    const { busySteps } = this.stage.world.trace;
+    return this.runUntilOrStay(() => this.stage.world.trace.busySteps > busySteps);
   }
 
   /** Pauses, and rewinds to before the last event that caused a busy step. */
   stepBack(): void {
     this.pause();
     const { busySteps } = this.stage.world.trace;
-    this.opened = openStage(this.address, this.onOutcome);
-    const stepsBeforeLastEvent = this.runToBusyStep(busySteps - 1);
-    if (this.stage.world.trace.busySteps < busySteps) return;
-    // The last event caused several busy steps, so the replay overshot. A second replay stops before that
+    const stepsBeforeLastEvent = this.replayToBusyStep(busySteps - 1);
+    // If the last event caused several busy steps, the replay has overshot. A second replay stops before that
     // event.
-    this.opened = openStage(this.address, this.onOutcome);
-    this.runToBusyStep(stepsBeforeLastEvent);
+    if (this.stage.world.trace.busySteps >= busySteps) this.replayToBusyStep(stepsBeforeLastEvent);
+    this.onRewind(this.nowMs);
   }
 
   /**
-   * Pauses, and runs until a message with an id above `afterId` is in flight. Returns that message's id, or
-   * null if none is sent in time.
+   * Pauses, and runs until a message with an id above `afterId` is in flight. Returns that message's id. Returns
+   * null, at the same time as before, if none is going to be sent.
    */
   runToMessage(afterId: number): number | null {
-    this.pause();
-    const { stage } = this;
-    const endMs = Math.min(this.nowMs + SILENCE_MS_MAX, TIME_MS_MAX);
-    const next = () => stage.traffic.inFlight.find(({ id, arrivesAtMs }) => id > afterId && arrivesAtMs > this.nowMs);
-    while (next() === undefined && this.nowMs < endMs && !stage.isOver) stage.runUntil(this.nowMs + 1);
-    this.updateProgress();
+    const next = () =>
+      this.stage.traffic.inFlight.find(({ id, arrivesAtMs }) => id > afterId && arrivesAtMs > this.nowMs);
+    this.runUntilOrStay(() => next() !== undefined);
     return next()?.id ?? null;
   }
 
@@ -196,26 +197,29 @@ export class Session {
         break;
       }
     }
-    if (hasFinishedSceneStep || this.stage.isOver || this.nowMs >= TIME_MS_MAX) this.isPlaying = false;
+    if (hasFinishedSceneStep || this.stage.isOver || this.isAtLimit) this.isPlaying = false;
+    // At the same speed, the next cluster would reach the limit before the user could do anything.
+    if (this.isAtLimit) this.speed = Math.min(this.speed, 1);
     this.updateProgress();
   }
 
   /**
    * Performs an act of the user now, which ends the scene and discards any later recorded acts. Returns false
    * if the stage is a run of `npm run sim`, on which the user cannot act.
+   * @param onDue called with the act's time, just before the act
    */
-  perform(act: Act): boolean {
+  perform(act: Act, onDue?: (atMs: number) => void): boolean {
     const { cluster } = this.opened;
     if (cluster === null) return false;
     // A seek in progress is completed first.
     if (this.seekTargetMs !== null) this.pass(0, () => true);
     // All other events of this millisecond run before the act, as they will in a replay.
     this.stage.runUntil(this.nowMs);
-    this.reportDiscarded(this.actsAfter(cluster.acts.length));
     // Without an argument, `follow` cancels the remaining acts of the scene or the recording.
     cluster.follow();
     this.opened.scene = null;
     this.furthestMs = this.nowMs;
+    onDue?.(this.nowMs);
     cluster.perform(act);
     this.address = { what: 'play', setup: cluster.setup, acts: cluster.acts, atMs: 0 };
     return true;
@@ -236,28 +240,44 @@ export class Session {
     return this.maySlowDown && this.stage.traffic.isBusy;
   }
 
+  /** Rebuilds the stage at time 0. */
+  private restart(): void {
+    this.opened = openStage(this.address, this.onOutcome);
+  }
+
   /**
-   * Runs events until the trace has counted `busySteps` busy steps. Returns the count before the last event.
+   * Replays from time 0 until the trace has counted `busySteps` busy steps, which it must have counted before.
+   * Returns the count before the last event.
    */
-  private runToBusyStep(busySteps: number): number {
-    const { stage } = this.opened;
+  private replayToBusyStep(busySteps: number): number {
+    this.restart();
+    const { stage } = this;
     let before = 0;
-    while (stage.world.trace.busySteps < busySteps && !stage.isOver && this.nowMs < TIME_MS_MAX) {
+    while (stage.world.trace.busySteps < busySteps && !stage.isOver && !this.isAtLimit) {
       before = stage.world.trace.busySteps;
       stage.step(this.nowMs + SLICE_MS);
     }
-    this.updateProgress();
     return before;
   }
 
-  /** Returns the recorded acts after the first `count`. A scene or a run has none. */
-  private actsAfter(count: number): readonly TimedAct[] {
-    return this.address.what === 'play' ? this.address.acts.slice(count) : [];
-  }
-
-  /** Tells the clients of the appends among these discarded acts to stop waiting. */
-  private reportDiscarded(acts: readonly TimedAct[]): void {
-    for (const { act } of acts) if (act.do === 'append') this.onOutcome(act.id, DISCARDED);
+  /**
+   * Pauses, and runs single events until `isReached` holds or the stage is over. If neither happens, as when
+   * all nodes are down, this returns to the present time, and returns false.
+   */
+  private runUntilOrStay(isReached: () => boolean): boolean {
+    this.pause();
+    const { stage, nowMs: startMs } = this;
+    const endMs = Math.min(Math.max(startMs, this.furthestMs) + SILENCE_MS_MAX, TIME_MS_MAX);
+    const isDone = (): boolean => isReached() || stage.isOver;
+    while (!isDone() && this.nowMs < endMs) stage.step(Math.min(this.nowMs + SLICE_MS, endMs));
+    const hasFound = isDone();
+    if (!hasFound) {
+      this.restart();
+      this.stage.runUntil(startMs);
+      this.onRewind(startMs + 1);
+    }
+    this.updateProgress();
+    return hasFound;
   }
 
   /**

@@ -1,9 +1,13 @@
 /** Builds the `LabStatus` that the worker sends to the lab's controls. */
+import { count } from '#console/page/format';
+import { LOAD_SEQ_MAX } from '../cluster/appends';
 import { LabCluster } from '../cluster/lab-cluster';
+import { foremostMaster } from '../cluster/leader';
 import { RULES, type RuleId } from '../cluster/rules';
 import { SeedRun } from '../cluster/seed-run';
 import type { Stage } from '../cluster/stage';
 import type { ScenePlay } from '../scenes/scene';
+import { writeAddress } from './address';
 import type { LabStatus, NodeStatus, RuleStatus, SceneStatus } from './calls';
 import type { Session } from './session';
 
@@ -28,10 +32,11 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
     setup: cluster?.setup ?? null,
     run: run?.profile ?? null,
     hash: run?.hash ?? null,
-    isOver: stage.isOver,
+    isOver: stage.isOver || session.isAtLimit,
+    limit: limitOf(session, cluster),
     failure: stage.failure,
     isFullyChecked: cluster?.ledger.isGuaranteed ?? true,
-    scene: scene === null ? null : sceneStatus(scene, cluster?.setup.without !== undefined),
+    scene: scene === null ? null : sceneStatus(scene, writeAddress(session.link), cluster?.setup.without !== undefined),
     isUntouched: session.isUntouched,
     broker: { isUp: broker.isUp, isBlocked: broker.isBlocked },
     nodes: stage.nodes.map((id) => nodeStatus(id, stage)),
@@ -43,10 +48,17 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
   };
 }
 
-function sceneStatus({ scene, at, step, isMet, isStuck }: ScenePlay, isRemoved: boolean): SceneStatus {
+function limitOf({ isAtLimit }: Session, cluster: LabCluster | null): string | null {
+  if (isAtLimit) return 'Time has stopped, because the lab simulates one hour at most.';
+  if (cluster === null || cluster.appends.perSecond === 0) return null;
+  const isFull = (foremostMaster(cluster.world)?.machine.view.head ?? 0) >= LOAD_SEQ_MAX;
+  return isFull ? `The load has stopped, because it appends ${count(LOAD_SEQ_MAX)} entries at most.` : null;
+}
+
+function sceneStatus({ scene, at, step, isMet, isStuck }: ScenePlay, address: string, isRemoved: boolean): SceneStatus {
   const { id, title, steps } = scene;
   const rule = scene.rule === undefined ? null : ruleStatus(scene.rule, isRemoved);
-  return { id, title, at, count: steps.length, caption: step.caption, isMet, isStuck, rule };
+  return { id, title, address, at, count: steps.length, caption: step.caption, isMet, isStuck, rule };
 }
 
 function ruleStatus(id: RuleId, isRemoved: boolean): RuleStatus {

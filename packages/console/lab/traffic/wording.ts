@@ -1,4 +1,5 @@
 /** Describes wire messages for a reader who does not know the protocol. */
+import { sliceWhole } from '#console/model/text';
 import { range } from '#console/page/format';
 import { entryOf, type LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
@@ -81,7 +82,7 @@ export function fieldsOf(message: WireMessage): readonly (readonly [string, stri
   return [
     ...records.map(({ control, index, seq, bytes }): [string, string] =>
       control === null
-        ? [`entry ${seq}`, entryOf(bytes).message.slice(0, PREVIEW_LENGTH_MAX)]
+        ? [`entry ${seq}`, sliceWhole(entryOf(bytes).message, 0, PREVIEW_LENGTH_MAX)]
         : [`record ${index}`, control.control],
     ),
     ...fields.map(([name, value]): [string, string] => [name, JSON.stringify(value)]),

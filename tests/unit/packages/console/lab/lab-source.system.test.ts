@@ -121,6 +121,92 @@ test('a master that was cut off does not stand for the log that went on without 
   expect(view.epoch).toBeGreaterThanOrEqual(epoch);
 });
 
+describe('a rewind', () => {
+  /** Sends an append with w=all, and notes whether it is discarded. */
+  function send({ source }: Joined, id: string) {
+    const onDiscarded = jest.fn();
+    const outcome = source.append({ ...REQUEST, id }, new AbortController().signal, { onDiscarded });
+    return { outcome, onDiscarded };
+  }
+
+  test('discards the appends after it, and another scene discards all', async () => {
+    const joined = await wellCluster();
+    const early = send(joined, 'early');
+    const { atMs } = await joined.until(({ commit, waitingCount }) => commit === 1 && waitingCount === 0);
+    await joined.until((view) => view.atMs > atMs + 100);
+    const late = send(joined, 'late');
+    await joined.until(({ commit, waitingCount }) => commit === 2 && waitingCount === 0);
+    await joined.source.call('seek', atMs + 50);
+    expect([early, late].map(({ onDiscarded }) => onDiscarded.mock.calls.length)).toEqual([0, 1]);
+    await joined.source.open('?scene=gap');
+    expect([early, late].map(({ onDiscarded }) => onDiscarded.mock.calls.length)).toEqual([1, 1]);
+  });
+
+  test('discards an append whose answer it undoes, and ends the wait of one that it precedes', async () => {
+    const joined = await wellCluster();
+    await joined.source.setFaults('secondary-2', { delayMs: 1_000 });
+    const sentAtMs = joined.view.atMs;
+    const answered = send(joined, 'answered');
+    await joined.until(({ commit, waitingCount }) => commit === 1 && waitingCount === 0);
+    const waiting = send(joined, 'waiting');
+    await joined.source.call('seek', sentAtMs + 500);
+    expect(answered.onDiscarded).toHaveBeenCalledTimes(1);
+    await expect(waiting.outcome).resolves.toMatchObject({ status: 'unknown' });
+  });
+});
+
+test('a repeated append says so', async () => {
+  const joined = await wellCluster();
+  const first = joined.source.append(REQUEST, new AbortController().signal);
+  await joined.until(({ commit, waitingCount }) => commit === 1 && waitingCount === 0);
+  const again = joined.source.append(REQUEST, new AbortController().signal);
+  const { atMs } = joined.view;
+  await joined.until((view) => view.atMs > atMs + 500);
+  expect([await first, await again]).toMatchObject([{ repeated: false }, { seq: 1, repeated: true }]);
+});
+
+test.each(['master', 'standby', 'any'])('with leaders=%s, healing cures a forgotten lock', async (leaders) => {
+  const joined = new Joined();
+  await joined.source.open(`?leaders=${leaders}`);
+  await joined.source.call('setSlowMotion', false);
+  const { master } = await joined.until(({ closed, quorum }) => closed === null && quorum.alive === 3);
+  await joined.source.perform({ do: 'forget lock' });
+  expect(joined.view.nodes.find(({ id }) => id === master).injected.word).toBe('Lock forgotten');
+  const { atMs } = joined.view;
+  const { closed } = await joined.until((view) => view.atMs > atMs + 10_000);
+  // Only a lone master has nobody to take over.
+  if (leaders === 'master') expect(closed).toMatchObject({ detail: expect.stringContaining('Heal all'), missing: [] });
+  await joined.source.perform({ do: 'heal' });
+  await joined.until((view) => view.closed === null && view.quorum.alive === 3 && !view.nodes.some((n) => n.injected));
+  expect(joined.source.status.failure).toBeNull();
+});
+
+test('while all nodes are down, time stays where it is, and the last steps name the kills', async () => {
+  const { source } = await wellCluster();
+  for (const node of ['master', 'secondary-1', 'secondary-2']) await source.perform({ do: 'kill', node });
+  const { nowMs } = source.status;
+  await expect(source.call('step')).rejects.toThrow('Nothing more happens until you act');
+  await expect(source.call('nextMessage', Number.MAX_SAFE_INTEGER)).rejects.toThrow('No node is sending');
+  expect(source.status).toMatchObject({ nowMs, furthestMs: nowMs });
+  expect(source.status.journal.slice(-2).map(({ text }) => text)).toEqual([
+    'secondary-1 is killed.',
+    'secondary-2 is killed.',
+  ]);
+  await source.start('master');
+  await source.call('step');
+});
+
+test('at the end of its hour the lab says so, and returns to real time', async () => {
+  const joined = new Joined();
+  await joined.source.open('?nodes=1');
+  await joined.source.perform({ do: 'kill', node: 'master' });
+  await joined.source.call('setSpeed', 100_000);
+  await joined.until(({ atMs }) => atMs === 3_600_000);
+  expect(joined.source.status).toMatchObject({ isOver: true, speed: 1, limit: expect.stringContaining('one hour') });
+  await joined.source.call('seek', 5_000);
+  expect(joined.source.status).toMatchObject({ isOver: false, limit: null });
+});
+
 test('a stream has versions, and a conflict or a bad name is explained', async () => {
   const joined = await wellCluster();
   const append = async (fields: Partial<AppendRequest>) => {

@@ -64,7 +64,7 @@ test('back in time and forth again, everything happens as before', () => {
   expect([other.nowMs, hashOf(other)]).toEqual([8_000, hash]);
 });
 
-test('an act in the past makes another future, and whoever waits for an append of the old one is told', () => {
+test('an act in the past makes another future', () => {
   const outcomes = new Map<string, AppendOutcome>();
   const session = sessionWith(outcomes);
   goTo(session, 3_000);
@@ -77,7 +77,6 @@ test('an act in the past makes another future, and whoever waits for an append o
   goTo(session, 3_050);
   expect(session.furthestMs).toBe(4_000);
   session.perform({ do: 'start', node: 'secondary-1' });
-  expect(outcomes.get('waits')).toMatchObject({ status: 'unknown', stored: false });
   expect(session.furthestMs).toBe(3_050);
   goTo(session, 6_000);
   expect(session.stage.world.disks.get('master')?.durableRecords.at(-1)?.seq).toBe(0);
