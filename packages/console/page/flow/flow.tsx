@@ -114,13 +114,14 @@ function NodeBox({ node, at }: NodeBoxProps) {
         <StateMark tone={tone} /> <bdi>{node.id}</bdi>
       </span>
       <small>
-        {word}
-        {node.isVoter === false && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
-        {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
-        <span class="flow-wide">
-          {leadership !== null && leadership !== node.id && ` · ${leadership}`} · epoch {count(positionsOf(node).epoch)}{' '}
-          · seq {count(positionsOf(node).applied)}
+        <span>
+          {word}
+          {node.isVoter === false && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
+          {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
+          {leadership !== null && leadership !== node.id && <span class="flow-wide"> · {leadership}</span>}
+          <span class="flow-wide flow-epoch"> · epoch {count(positionsOf(node).epoch)}</span>
         </span>
+        <span class="flow-wide flow-seq"> · seq {count(positionsOf(node).applied)}</span>
       </small>
     </div>
   );

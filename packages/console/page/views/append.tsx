@@ -17,9 +17,13 @@ import { AppendForm } from './append-form';
 export function Append({ view }: { readonly view: ClusterView }) {
   const sent = useConsole().appends.list;
   const list = useRef<HTMLOListElement>(null);
-  const newestAt = sent.value[0]?.sentAt;
-  // The user must see the outcome of a new append, even after scrolling down to older ones.
-  useLayoutEffect(() => list.current?.scrollTo(0, 0), [newestAt]);
+  const [newest] = sent.value;
+  // The user must see the outcome of a new append, even after scrolling down to older ones. A user who has
+  // moved on to another panel is not brought back.
+  useLayoutEffect(() => {
+    const isInUse = list.current?.closest('section')?.contains(document.activeElement) === true;
+    if (isInUse) list.current?.firstElementChild?.scrollIntoView({ block: 'nearest' });
+  }, [newest?.sentAt, newest?.outcome]);
   const nodes = membersOf(view);
   return (
     <Panel title="Append" area="area-append">
