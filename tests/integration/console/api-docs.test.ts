@@ -1,4 +1,7 @@
 /** The page /docs in a browser, at real nodes that need a token and are published below a path. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { eventually } from '#tests/support/eventually';
@@ -10,6 +13,9 @@ const TOKEN = 'a-token-of-this-test-0123456789';
 const SCREEN_PX = 600;
 /** Would be an element if it were not text. */
 const MARKUP = '<img src=x id=markup> **Київ**';
+
+const GRANTS_FILE = join(mkdtempSync(join(tmpdir(), 'rlog-docs-')), 'grants.json');
+afterAll(() => rmSync(join(GRANTS_FILE, '..'), { recursive: true }));
 
 async function authorize(page: Page, token: string): Promise<void> {
   await page.getByRole('button', { name: 'Authorize', exact: true }).click();
@@ -107,6 +113,33 @@ testInBrowser(
       expect(tail.text).toMatch(/data: .*Hello[\s\S]*only the start of an event stream/);
     });
     expect((await master.get('/messages/2')).json()).toMatchObject({ message: MARKUP });
+  }),
+);
+
+testInBrowser(
+  'with a limited grant, the page of a secondary appends the two events of the NDJSON example',
+  onCluster({ secondaries: ['secondary-1'], env: { GRANTS_FILE, API_TOKEN: 'operator' } }, async (cluster) => {
+    const grants = { greeter: { tokens: [TOKEN], append: ['greetings'] } };
+    writeFileSync(GRANTS_FILE, JSON.stringify(grants));
+    const nodes = await Promise.all([cluster.startMaster(), cluster.startSecondary('secondary-1')]);
+    await eventually('the nodes are ready', async () => {
+      for (const { url } of nodes) expect((await fetch(`${url}/readyz`)).status).toBe(200);
+    });
+    const headers = { Authorization: `Bearer ${TOKEN}` };
+    expect((await fetch(`${nodes[1].url}/state`, { headers })).status).toBe(403);
+    await onPage(`${nodes[1].url}/docs`, async (page) => {
+      await authorize(page, `“${TOKEN}”`);
+      await page.getByText('The token was refused').waitFor();
+      await authorize(page, TOKEN);
+      expect(await execute(page, 'postMessages')).toMatchObject({ status: 201 });
+    });
+    await onPage(`${nodes[0].url}/docs`, async (page) => {
+      await authorize(page, TOKEN);
+      const bulk = await execute(page, 'postMessages', (operation) =>
+        operation.getByLabel('Request content type').selectOption('application/x-ndjson'),
+      );
+      expect(bulk).toMatchObject({ status: 201, text: expect.stringContaining('"count": 2') });
+    });
   }),
 );
 

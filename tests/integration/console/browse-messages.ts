@@ -56,6 +56,17 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
   await position.waitFor({ state: 'detached' });
   await page.getByRole('cell', { name: 'wanted' }).waitFor();
   expect(await page.locator('.messages-preview').allTextContents()).toEqual(['wanted']);
+  await page.goto(`${base}#/messages?type=sent&time=2020-01-31`);
+  await page
+    .getByRole('region', { name: /^Entry/ })
+    .getByText('other type')
+    .waitFor();
+  await page.goto(`${base}#/messages?type=unused&time=2020-01-31`);
+  await page.getByText('No entries found.').waitFor();
+  expect(await page.getByRole('region', { name: /^Entry/ }).count()).toBe(0);
+  await page.goto(`${base}#/messages?stream=.`);
+  await page.getByRole('alert').getByText('"." is not a stream').waitFor();
+  await page.getByLabel('Stream or consumer').clear();
   await page.getByLabel('Prefix').fill('order *');
   await page.keyboard.press('Enter');
   await page
@@ -107,6 +118,7 @@ async function browseStreams(page: Page, append: (data: object) => Promise<numbe
   const consumers = page.getByRole('table', { name: 'Consumers' });
   await consumers.getByRole('row', { name: /^billing reads orders \d+ 1 / }).waitFor();
   await consumers.getByText(`types ${markup}`).waitFor();
+  let movedAgoMs = 0;
   await page.route('**/consumers*', async (route) => {
     const response = await route.fetch();
     const json = (await response.json()).map((each) => ({
@@ -115,6 +127,16 @@ async function browseStreams(page: Page, append: (data: object) => Promise<numbe
     }));
     await route.fulfill({ response, json });
   });
+  // The backlog is old now, but the consumer has stored its position only a moment ago.
+  await page.route('**/messages?stream=billing*', async (route) => {
+    const response = await route.fetch();
+    const ts = new Date(Date.now() - movedAgoMs).toISOString();
+    await route.fulfill({ response, body: (await response.text()).replace(/"ts":"[^"]*"/g, `"ts":"${ts}"`) });
+  });
+  await page.reload();
+  await consumers.getByRole('row', { name: /^billing .* \d\d s$|^billing .* min$/ }).waitFor();
+  movedAgoMs = 60_000;
+  await page.reload();
   await consumers.getByRole('row', { name: /^billing .*, stalled$/ }).waitFor();
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
   await page.unrouteAll({ behavior: 'wait' });

@@ -145,6 +145,12 @@ testInBrowser('a recording links to the file, and repeats what was done', async 
   await page.getByRole('button', { name: 'Make the link' }).click();
   const link = await page.getByLabel('Link to what was recorded').inputValue();
   expect(link.split('#')[0]).toBe(fileUrl);
+  // The link is selected once, and leaves the focus alone while time runs.
+  await page.locator('.lab-link:focus').waitFor();
+  await page.getByLabel('Message', { exact: true }).focus();
+  await page.locator('.lab-client-acknowledged').waitFor();
+  await page.keyboard.type('typed', { delay: 40 });
+  expect(await page.getByLabel('Message', { exact: true }).inputValue()).toBe('typed');
 
   const again = await visit(link);
   await again.page.locator('.lab-client-acknowledged').getByText('<b>recorded</b>').waitFor();

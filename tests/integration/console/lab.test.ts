@@ -147,9 +147,60 @@ testInBrowser('the lab opens with an invitation, and Next finishes a step before
   await next.click();
   await page.getByText('Step 2 of 4', { exact: true }).waitFor();
   expect(await page.locator('.flow').textContent()).toMatch(/client of Msg1\s*w=all · acknowledged/);
-  // The address has not changed since the first step.
+  expect(page.url()).toBe(`${origin}/#lab?scene=blocking&step=2`);
   await page.getByRole('link', { name: 'Blocking replication' }).click();
   await page.getByText('Step 1 of 4').waitFor();
+});
+
+testInBrowser('by keyboard, Next follows the choice of a scene, and Continue follows its last step', async () => {
+  const { page } = await visit('#lab');
+  await page.getByRole('link', { name: 'Play the first scene' }).press('Enter');
+  await page.locator('button:focus', { hasText: 'Next' }).waitFor();
+  await eventually('the scene is over', async () => {
+    await page.keyboard.press('Enter');
+    expect(await page.getByRole('link', { name: 'Continue' }).count()).toBe(1);
+  });
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+  await page.getByRole('region', { name: 'Write concern' }).locator('button:focus', { hasText: 'Next' }).waitFor();
+});
+
+testInBrowser('at 1280 × 720, every lane of every step of Figure 8 is in the window', async () => {
+  const { page } = await visit('#lab?scene=figure-8');
+  for (const without of ['', '&without=commit'])
+    for (let step = 1; step <= 10; step += 1) {
+      await page.evaluate((hash) => location.assign(hash), `#lab?scene=figure-8&step=${step}${without}`);
+      await page.getByText(`Step ${step} of 10`).waitFor();
+      const { y, height } = await page.locator('.lane-names').boundingBox();
+      expect(y + height).toBeLessThanOrEqual(720);
+    }
+});
+
+testInBrowser('the list of appends follows a rewind and a change of scene', async () => {
+  const { page } = await visit('#lab');
+  await page.getByRole('button', { name: 'Slow motion' }).click();
+  await page.getByText('All 3 nodes are up.').waitFor();
+  const rows = page.locator('.sent-append');
+  const append = async (message) => {
+    await page.getByLabel('Message', { exact: true }).fill(message);
+    await page.keyboard.press('Enter');
+    await rows.filter({ hasText: message }).getByText('Acknowledged').waitFor();
+  };
+  const slider = page.getByLabel('Simulated time');
+  const before = await slider.inputValue();
+  for (const message of ['early', 'late']) await append(message);
+  await slider.fill(before);
+  await append('instead');
+  expect(await rows.locator('.sent-message, .sent-seq').allTextContents()).toEqual(['instead', '#1']);
+  await page.getByRole('link', { name: 'Quorum', exact: true }).click();
+  await rows.waitFor({ state: 'detached' });
+});
+
+testInBrowser('at the end of its hour, the lab offers a way on', async () => {
+  const { page } = await visit('#lab?nodes=1&at=3599000');
+  await page.getByRole('alert').getByRole('link', { name: 'start this cluster again' }).click();
+  await page.getByRole('button', { name: 'Pause', exact: true }).first().click();
+  expect(Number(await page.getByLabel('Simulated time').inputValue())).toBeLessThan(3_599_000);
 });
 
 testInBrowser('a frozen node has one colour in the diagram, its lane and its card', async () => {
@@ -180,7 +231,7 @@ testInBrowser.each([
   expect(large.y + large.height).toBeLessThan(1080);
 
   const name = await page.locator('.lane-names li').nth(row).boundingBox();
-  await page.mouse.move(large.x + (seq - 0.1) * 96 * (large.height / lanes.height), name.y + name.height * 0.9);
+  await page.mouse.move(large.x + (seq - 0.1) * 96 * ((await fontSize()) / 16), name.y + name.height * 0.9);
   await page.locator('.inspector-message').getByText(text, { exact: true }).waitFor();
   expect(await page.locator('.inspector-place b').textContent()).toBe(`#${seq}`);
 });

@@ -409,3 +409,74 @@ testInBrowser('Messages works by keyboard, and drops what a failover or a trim r
     expect(await page.getByRole('progressbar').count()).toBe(0);
   });
 });
+
+testInBrowser('a refusal is in view and returns its text, and the form survives a visit to Cluster', async () => {
+  await site.visit(HEALTHY, { viewport: { width: 1280, height: 720 } }, async (page) => {
+    const refusal = { status: 'refused', seq: null, detail: 'No quorum.', stored: false, elapsedMs: 1 };
+    const sendRefused = async (message) => {
+      await page.getByLabel('Message').fill(message);
+      await page.keyboard.press('Enter');
+      await script(page, (source, given) => source.answer(given), refusal);
+    };
+    await page.getByLabel('Stream').fill('orders');
+    for (const message of 'abcd') await sendRefused(message);
+    await page.locator('.sent').evaluate((list) => list.scrollTo(0, list.scrollHeight));
+    await sendRefused('newest');
+    const reason = page.locator('.sent-append', { hasText: 'newest' }).getByText('Nothing was stored.');
+    await eventually('the refusal is in view', async () => expect(await isInView(reason)).toBe(true));
+
+    await page.getByRole('link', { name: 'Cluster' }).click();
+    await page.getByRole('link', { name: 'Overview' }).click();
+    const values = ['Message', 'Stream'].map((label) => page.getByLabel(label, { exact: true }).inputValue());
+    expect(await Promise.all(values)).toEqual(['newest', 'orders']);
+  });
+});
+
+/** Whether nothing clips or covers the middle of the element. */
+const isInView = (locator) =>
+  locator.evaluate((element) => {
+    const { x, y, width, height } = element.getBoundingClientRect();
+    return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+  });
+
+testInBrowser('a fault beyond its limit is not set, and the limits are named', async () => {
+  await site.visit(HEALTHY, {}, async (page) => {
+    const node = page.getByRole('group', { name: 'secondary-1' });
+    await node.getByLabel('Delay').fill('70000');
+    await page.keyboard.press('Enter');
+    await page.getByRole('alert').getByText('from 0 to 60,000 ms').waitFor();
+    expect(await node.getByLabel('Delay').inputValue()).toBe('70000');
+    await node.getByLabel('Fail').fill('150');
+    await page.keyboard.press('Tab');
+    await page.getByRole('alert').getByText('from 0 to 100 %').waitFor();
+    expect(await script(page, (source) => source.asked.filter(([name]) => name === 'setFaults'), null)).toEqual([]);
+  });
+});
+
+testInBrowser('a click opens the row that was pressed, however the log grows meanwhile', async () => {
+  await site.visit(HEALTHY, {}, async (page) => {
+    await page.evaluate("location.hash = '#/messages'");
+    await page.getByRole('cell', { name: 'message 7' }).hover({ force: true });
+    await page.mouse.down();
+    await show(page, { ...HEALTHY, head: 20, nodes: HEALTHY.nodes.map((node) => ({ ...node, applied: 20 })) });
+    await page.waitForFunction(() => scripted.asked.some(([name, , , limit]) => name === 'entries' && limit === 20));
+    await page.mouse.up();
+    await page.getByRole('region', { name: 'Entry 7' }).waitFor();
+  });
+});
+
+testInBrowser('at 1,280 px the diagram cuts neither a seq nor the end of a queue name', async () => {
+  const object = (name) => ({ name, url: null });
+  const queues = Object.fromEntries(HEALTHY.nodes.map(({ id }) => [id, object(`orders-of-europe.entries.${id}`)]));
+  const broker = { logName: 'orders', url: null, exchange: object('entries'), replies: object('replies'), queues };
+  const nodes = HEALTHY.nodes.map((node) => ({ ...node, applied: 123_456_789, duplicates: 1_000 }));
+  await site.visit({ ...HEALTHY, broker, nodes }, {}, async (page) => {
+    const overhangs = await page
+      .locator('.flow-seq, .flow-queue bdi')
+      .evaluateAll((all) =>
+        all.map((text) => text.getBoundingClientRect().right - text.closest('.flow-box').getBoundingClientRect().right),
+      );
+    expect(overhangs).toHaveLength(5);
+    expect(Math.max(...overhangs)).toBeLessThan(0);
+  });
+});
