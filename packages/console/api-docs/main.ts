@@ -8,6 +8,7 @@
 import './api-docs.css';
 import { pastedToken, tokenFault } from '#console/model/pasted-token';
 import { foldParameters } from './fold-parameters';
+import { ndjsonExamples } from './ndjson-examples';
 import { type Node, send } from './send';
 
 interface Document {
@@ -48,16 +49,6 @@ function notice(description: string): Document {
   return { openapi: '3.1.0', info, paths: {}, components } as Document;
 }
 
-/**
- * Gives an NDJSON example the form of a named example. Swagger UI takes any media type with "json" in its name
- * for JSON, and would send a plain `example` as one quoted string.
- */
-function nameNdjsonExample(key: string, value: unknown): unknown {
-  if (key !== 'application/x-ndjson') return value;
-  const { example, ...media } = value as { readonly example?: unknown };
-  return example === undefined ? value : { ...media, examples: { 'One entry in each line': { value: example } } };
-}
-
 /** Loads the node's document. The token is kept only if the node accepts it, so a typo replaces none. */
 async function load(token: string | null): Promise<Document> {
   if (token !== null && tokenFault(token) !== null)
@@ -68,7 +59,7 @@ async function load(token: string | null): Promise<Document> {
     if (response.status === 401)
       return notice(`${token === null ? 'This node needs a token' : 'The token was refused'}: click **Authorize**.`);
     if (!response.ok) return notice(`\`openapi.json\` returned ${response.status}. Reload the page to retry.`);
-    const served = JSON.parse(await response.text(), nameNdjsonExample) as Document;
+    const served = (await response.json()) as Document;
     if (token !== null) sessionStorage.setItem(TOKEN_KEY, token);
     // The document can name a server at another origin, such as PUBLIC_URL. The page is not allowed to call
     // other origins, so this node replaces that server.
@@ -99,7 +90,11 @@ async function start(): Promise<void> {
   const viewer: Viewer = SwaggerUIBundle({
     dom_id: '#swagger-ui',
     spec: await load(sessionStorage.getItem(TOKEN_KEY)),
-    plugins: [foldParameters, () => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown)))],
+    plugins: [
+      foldParameters,
+      ndjsonExamples,
+      () => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown))),
+    ],
     // By default, Swagger UI would load a validator badge from swagger.io.
     validatorUrl: null,
     deepLinking: true,
