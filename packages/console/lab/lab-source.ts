@@ -30,19 +30,10 @@ interface Pending {
   readonly reject: (refusal: Refusal) => void;
 }
 
-interface SentAppend {
-  readonly resolve: (outcome: AppendOutcome) => void;
-  readonly onDiscarded: AppendProgress['onDiscarded'] | undefined;
-}
+/** The listeners to an append. `onRevised` gets every outcome, including the first. */
+type SentAppend = Pick<AppendProgress, 'onRevised' | 'onDiscarded'>;
 
-/** The outcome of an append that still waited when its timeline was discarded. */
-const DISCARDED = {
-  status: 'unknown',
-  seq: null,
-  detail: 'The simulation was rewound to before this append.',
-  stored: 'unknown',
-  elapsedMs: 0,
-} as const;
+const UNKNOWN = { status: 'unknown', seq: null, stored: 'unknown', elapsedMs: 0 } as const;
 
 type Listener = Parameters<ClusterSource['subscribe']>[0];
 
@@ -121,16 +112,25 @@ export class LabSource implements ClusterSource {
   async append(request: AppendRequest, signal: AbortSignal, progress?: AppendProgress): Promise<AppendOutcome> {
     signal.throwIfAborted();
     const id = request.id ?? randomId();
-    try {
-      return await new Promise((resolve, reject) => {
-        // The outcome can arrive before the call's own answer, so the next call's number is registered first.
-        this.appends.set(this.lastCallNumber + 1, { resolve, onDiscarded: progress?.onDiscarded });
-        signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
-        this.perform({ do: 'append', ...request, w: request.w ?? this.view?.defaultW ?? 'all', id }).catch(reject);
-      });
-    } finally {
-      if (signal.aborted) await this.perform({ do: 'leave', id });
-    }
+    const { promise, resolve, reject } = Promise.withResolvers<AppendOutcome>();
+    // The first outcome settles the promise, and later ones revise it.
+    let deliver: SentAppend['onRevised'] = (outcome) => {
+      if (outcome !== null) resolve(outcome);
+      deliver = (revised) => progress?.onRevised(revised);
+    };
+    const onDiscarded = (): void => {
+      progress?.onDiscarded();
+      resolve({ ...UNKNOWN, detail: 'The simulation was rewound to before this append.' });
+    };
+    // The outcome can arrive before the call's own answer, so the next call's number is registered first.
+    this.appends.set(this.lastCallNumber + 1, { onRevised: (outcome) => deliver(outcome), onDiscarded });
+    signal.addEventListener('abort', () => {
+      reject(signal.reason);
+      deliver({ ...UNKNOWN, detail: 'You stopped waiting.' });
+      void this.perform({ do: 'leave', id });
+    });
+    this.perform({ do: 'append', ...request, w: request.w ?? this.view?.defaultW ?? 'all', id }).catch(reject);
+    return promise;
   }
 
   entries(node: string, from: number, limit: number): ReturnType<ClusterSource['entries']> {
@@ -168,11 +168,10 @@ export class LabSource implements ClusterSource {
         this.status = message.status;
         for (const listener of this.listeners) listener(message.view, null);
         return undefined;
-      case 'ended':
-        return this.appends.get(message.call)?.resolve(message.outcome);
+      case 'outcome':
+        return this.appends.get(message.call)?.onRevised(message.outcome);
       case 'discarded':
-        this.appends.get(message.call)?.onDiscarded?.();
-        this.appends.get(message.call)?.resolve(DISCARDED);
+        this.appends.get(message.call)?.onDiscarded();
         this.appends.delete(message.call);
         return undefined;
       case 'answer':

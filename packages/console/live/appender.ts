@@ -138,7 +138,8 @@ function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: numb
 }
 
 function acknowledged({ body }: HttpResponse, elapsedMs: number): Exclude<AppendOutcome, AppendFailure> {
-  const { seq, version, w, acks } = body as Receipt & { readonly version?: number };
+  // The receipt for the repeat of a trimmed entry has neither `w` nor `acks`.
+  const { seq, version, w = null, acks = [] } = body as Partial<Receipt> & { seq: number; version?: number };
   return { status: 'acknowledged', seq, version, w, acks, elapsedMs };
 }
 

@@ -33,9 +33,11 @@ export function leaderOf(known: KnownState, live: readonly Live[]): Leader {
   const heard = newest.flatMap(({ report }) => report.leader?.node ?? []).find((id) => mayRunUnread(id, known));
   if (heard !== undefined) return { leading: null, master: heard, closed: undefined };
 
-  // A node without a broker connection hears no master, whether or not there is one.
-  const isDeaf = live.every(({ report }) => report.status === 'disconnected');
-  const mayHaveMaster = isDeaf && live.some(({ report }) => report.nodes.some((id) => mayRunUnread(id, known)));
+  // A node without a broker connection follows no master, whether or not there is one. Neither does a foreign
+  // node, which leaves `live` empty.
+  const mayHaveMaster = live.every(
+    ({ report }) => report.status === 'disconnected' && report.nodes.some((id) => mayRunUnread(id, known)),
+  );
   const closed = newestFirst.find(isMaster)?.report.closed ?? (mayHaveMaster ? undefined : NO_MASTER);
   return { leading: null, master: null, closed };
 }

@@ -42,7 +42,12 @@ export interface Receipt {
 export interface AppendProgress {
   /** Called repeatedly while the append waits, but only if `ClusterView.waiting` does not list the append. */
   readonly onReceipt: (receipt: Receipt) => void;
-  /** Called if the lab discards the timeline in which the append was sent or answered, however much later. */
+  /**
+   * Called whenever the lab's time travel changes an outcome that was already delivered. Null means that the
+   * append waits again.
+   */
+  readonly onRevised: (outcome: AppendOutcome | null) => void;
+  /** Called if the lab goes back to before the append, or opens another cluster. */
   readonly onDiscarded: () => void;
 }
 
@@ -64,7 +69,8 @@ export type AppendOutcome =
       readonly version?: number | undefined;
       /** True if the log already had the entry, so that this attempt has stored nothing new. */
       readonly repeated?: boolean | undefined;
-      readonly w: number;
+      /** The write concern that was met, or null if the entry was trimmed since. `acks` is then empty. */
+      readonly w: number | null;
       readonly acks: readonly string[];
       readonly elapsedMs: number;
     };

@@ -38,7 +38,7 @@ export interface LabCalls {
   setSlowMotion(isOn: boolean): void;
   /** Runs until a message with an id above `afterId` is in flight, pauses, and returns that message's id. */
   nextMessage(afterId: number): number;
-  /** Performs the act now. The messages `ended` and `discarded` refer to an append by the number of its call. */
+  /** Performs the act now. The messages `outcome` and `discarded` refer to an append by the number of its call. */
   perform(act: Act): void;
   /**
    * Returns a link, from `#lab` on, to the cluster or run at that time. A scene's link names its current
@@ -67,9 +67,12 @@ export type FromWorker =
   | { readonly type: 'answer'; readonly call: number; readonly value: unknown }
   | { readonly type: 'refusal'; readonly call: number; readonly message: string }
   | { readonly type: 'state'; readonly view: ClusterView; readonly status: LabStatus }
-  /** An append that this call has performed has an outcome. A replay may report the outcome again. */
-  | { readonly type: 'ended'; readonly call: number; readonly outcome: AppendOutcome }
-  /** Time has gone back to before the append of this call, or to before its outcome. */
+  /**
+   * The append that this call has performed has an outcome, which a replay may report again. Null means that
+   * time has gone back to before the outcome.
+   */
+  | { readonly type: 'outcome'; readonly call: number; readonly outcome: AppendOutcome | null }
+  /** Time has gone back to before the append of this call, or another address was opened. */
   | { readonly type: 'discarded'; readonly call: number };
 
 /** The state that the lab's controls show, in addition to the `ClusterView` that live clusters also have. */

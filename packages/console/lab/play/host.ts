@@ -46,10 +46,7 @@ export class LabHost {
   ) {
     this.lastFrameAt = clock();
     this.appends = new PageAppends(post);
-    this.session = new Session(
-      (_, outcome, act) => this.appends.ended(act, outcome, this.session.nowMs),
-      (fromMs) => this.appends.discard(fromMs),
-    );
+    this.session = new Session((_, outcome, act) => this.appends.ended(act, outcome, this.session.stage));
   }
 
   /** Answers a call, and then sends the new state unless the call is a query. */
@@ -111,9 +108,8 @@ export class LabHost {
     perform: (act) => {
       const parsed = actSchema.safeParse(act);
       if (!parsed.success) throw new Error(`The lab cannot do this: ${z.prettifyError(parsed.error)}`);
-      const { data } = parsed;
-      const track = (atMs: number) => data.do === 'append' && this.appends.add(data, { call: this.call, atMs });
-      if (!this.session.perform(data, track)) throw new Error(READ_ONLY);
+      if (parsed.data.do === 'append') this.appends.add(parsed.data, this.call);
+      if (!this.session.perform(parsed.data)) throw new Error(READ_ONLY);
     },
     link: (atMs) => {
       const { link } = this.session;
@@ -142,6 +138,7 @@ export class LabHost {
 
   private postState(): void {
     const { session, stepsPerSecond } = this;
+    if (!session.isSeeking) this.appends.reconcile(session.stage);
     this.post({ type: 'state', view: clusterView(session.stage), status: labStatus(session, stepsPerSecond) });
   }
 }

@@ -48,14 +48,8 @@ export class Session {
   /** The fraction of a simulated millisecond that is due, and is carried over to the next frame. */
   private owedMs = 0;
 
-  /**
-   * @param onOutcome may receive the same outcome again after a rewind
-   * @param onRewind receives the time from which on all that has happened is undone
-   */
-  constructor(
-    private readonly onOutcome: OutcomeListener,
-    private readonly onRewind: (fromMs: number) => void = () => undefined,
-  ) {
+  /** @param onOutcome may receive the same outcome again after a rewind */
+  constructor(private readonly onOutcome: OutcomeListener) {
     this.opened = openStage(this.address, onOutcome);
   }
 
@@ -103,7 +97,6 @@ export class Session {
   /** Replaces the stage. If the address is invalid, throws an `AddressError` and changes nothing. */
   open(address: Address): void {
     const opened = openStage(address, this.onOutcome);
-    this.onRewind(0);
     this.address = address;
     this.opened = opened;
     this.pause();
@@ -139,10 +132,7 @@ export class Session {
    * Starts a seek to an earlier or later time. The following calls of `pass` run there as fast as they can.
    */
   seek(atMs: number): void {
-    if (atMs < this.nowMs) {
-      this.restart();
-      this.onRewind(atMs);
-    }
+    if (atMs < this.nowMs) this.restart();
     this.seekTargetMs = Math.min(atMs, TIME_MS_MAX);
   }
 
@@ -163,7 +153,6 @@ export class Session {
     // If the last event caused several busy steps, the replay has overshot. A second replay stops before that
     // event.
     if (this.stage.world.trace.busySteps >= busySteps) this.replayToBusyStep(stepsBeforeLastEvent);
-    this.onRewind(this.nowMs);
   }
 
   /**
@@ -206,9 +195,8 @@ export class Session {
   /**
    * Performs an act of the user now, which ends the scene and discards any later recorded acts. Returns false
    * if the stage is a run of `npm run sim`, on which the user cannot act.
-   * @param onDue called with the act's time, just before the act
    */
-  perform(act: Act, onDue?: (atMs: number) => void): boolean {
+  perform(act: Act): boolean {
     const { cluster } = this.opened;
     if (cluster === null) return false;
     // A seek in progress is completed first.
@@ -219,7 +207,6 @@ export class Session {
     cluster.follow();
     this.opened.scene = null;
     this.furthestMs = this.nowMs;
-    onDue?.(this.nowMs);
     cluster.perform(act);
     this.address = { what: 'play', setup: cluster.setup, acts: cluster.acts, atMs: 0 };
     return true;
@@ -274,7 +261,6 @@ export class Session {
     if (!hasFound) {
       this.restart();
       this.stage.runUntil(startMs);
-      this.onRewind(startMs + 1);
     }
     this.updateProgress();
     return hasFound;

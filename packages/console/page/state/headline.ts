@@ -49,7 +49,7 @@ export function headline(view: ClusterView): Headline {
 
 function whyUnknown({ master }: ClusterView): string {
   return master === null
-    ? 'No node that this page can read has a connection to the broker.'
+    ? 'The nodes that this page can read have no connection to the broker, or hold another log.'
     : `${capitalLabel(master)} was heard as the master lately, but this page cannot read its state.`;
 }
 

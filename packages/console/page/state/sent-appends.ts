@@ -8,11 +8,16 @@ import { mayBeInLog, overallOutcome, type SentAppend } from './sent-append';
 /** The number of recent appends that are listed. Older appends are also kept while they are in flight. */
 const SENT_MAX = 50;
 
+/** Returns whether the master takes one request for a retry of the other. */
+function isSameEntry(a: AppendRequest, b: AppendRequest): boolean {
+  return a.id === b.id && a.message === b.message && a.stream === b.stream && a.type === b.type;
+}
+
 export class SentAppends {
   /** The texts of the append form by field name. They outlive the form, which only the overview has. */
   readonly draft = signal<Readonly<Record<string, string>>>({});
   private readonly appends = signal<readonly SentAppend[]>([]);
-  private readonly cancels = new Map<SentAppend['request'], AbortController>();
+  private readonly cancels = new WeakMap<SentAppend['request'], AbortController>();
 
   /** @param onTokenRefused called with the reason if the node wants another token */
   constructor(
@@ -40,14 +45,12 @@ export class SentAppends {
     if (isRefused && this.draft.value.message === '') this.edit('message', request.message);
   }
 
-  /** Retries a finished append with the same id. The new attempt replaces the old one in the list. */
+  /** Retries a finished append with the same id. */
   async repeat(former: SentAppend): Promise<void> {
     // Submitting the returned message as well would store it a second time, under a new id.
     if (former.outcome?.status === 'refused' && this.draft.value.message === former.request.message)
       this.edit('message', '');
-    const sending = this.send({ ...former.request });
-    this.remove(former);
-    await sending;
+    await this.send({ ...former.request });
   }
 
   /** Stops waiting for an append in flight, whose outcome becomes `unknown`. */
@@ -71,22 +74,27 @@ export class SentAppends {
     this.draft.value = {};
   }
 
-  /** Resolves with the append's outcome, or with null if the append has left the list meanwhile. */
+  /**
+   * Sends an attempt, whose row replaces those of the failed attempts before it. Resolves with the append's
+   * outcome, or with null if the append has left the list meanwhile.
+   */
   private async send(request: SentAppend['request']): Promise<AppendOutcome | null> {
-    const earlier = this.appends.value.filter(
-      (each) => each.request.id === request.id && each.request.message === request.message,
-    );
+    const earlier = this.appends.value.filter((each) => isSameEntry(each.request, request));
+    for (const each of earlier) if (each.outcome !== null && each.outcome.status !== 'acknowledged') this.remove(each);
     const mayBeStored = earlier.some(mayBeInLog);
     const sent: SentAppend = { request, sentAt: performance.now(), mayBeStored, receipt: null, outcome: null };
     const controller = new AbortController();
     this.cancels.set(request, controller);
     this.appends.value = [sent, ...this.appends.value].filter(({ outcome }, at) => outcome === null || at < SENT_MAX);
-    const last = await this.attempt(sent, controller.signal);
-    this.cancels.delete(request);
+    return this.settle(sent, await this.attempt(sent, controller.signal));
+  }
+
+  /** Records the outcome of the last attempt, or with null that it waits again. Returns what the row shows. */
+  private settle({ request }: SentAppend, last: AppendOutcome | null): AppendOutcome | null {
     const current = this.appends.value.find((each) => each.request === request);
     if (current === undefined) return null;
-    const outcome = overallOutcome(current, last);
-    this.update(sent, { outcome });
+    const outcome = last && overallOutcome(current, last);
+    this.update(current, outcome === null ? { outcome, receipt: null } : { outcome });
     return outcome;
   }
 
@@ -94,6 +102,7 @@ export class SentAppends {
     try {
       return await this.source.append(sent.request, signal, {
         onReceipt: (receipt) => this.update(sent, { receipt }),
+        onRevised: (outcome) => this.settle(sent, outcome),
         onDiscarded: () => this.remove(sent),
       });
     } catch (error) {

@@ -72,7 +72,7 @@ function Sent({ append, view, nodes }: SentProps) {
         <span class="sent-seq">{seq === null ? '' : `#${count(seq)}`}</span>
         <Elapsed append={append} />
       </p>
-      {(outcome === null || outcome.status === 'acknowledged') && <Acks nodes={nodes} acks={acks} />}
+      {(outcome === null || acks.length > 0) && <Acks nodes={nodes} acks={acks} />}
       {outcome === null && <Flight append={append} wait={wait} />}
       {outcome?.status === 'acknowledged' && outcome.repeated === true && (
         <p class="quiet">The log already had this entry, so nothing new was stored.</p>

@@ -125,8 +125,9 @@ describe('a rewind', () => {
   /** Sends an append with w=all, and notes whether it is discarded. */
   function send({ source }: Joined, id: string) {
     const onDiscarded = jest.fn();
-    const outcome = source.append({ ...REQUEST, id }, new AbortController().signal, { onDiscarded });
-    return { outcome, onDiscarded };
+    const onRevised = jest.fn();
+    const outcome = source.append({ ...REQUEST, id }, new AbortController().signal, { onDiscarded, onRevised });
+    return { outcome, onDiscarded, onRevised };
   }
 
   test('discards the appends after it, and another scene discards all', async () => {
@@ -136,13 +137,16 @@ describe('a rewind', () => {
     await joined.until((view) => view.atMs > atMs + 100);
     const late = send(joined, 'late');
     await joined.until(({ commit, waitingCount }) => commit === 2 && waitingCount === 0);
+    // A slider that is dragged seeks again while the first replay has hardly begun.
+    await joined.source.call('seek', joined.view.atMs - 1);
     await joined.source.call('seek', atMs + 50);
+    await joined.until(() => !joined.source.status.isSeeking);
     expect([early, late].map(({ onDiscarded }) => onDiscarded.mock.calls.length)).toEqual([0, 1]);
     await joined.source.open('?scene=gap');
     expect([early, late].map(({ onDiscarded }) => onDiscarded.mock.calls.length)).toEqual([1, 1]);
   });
 
-  test('discards an append whose answer it undoes, and ends the wait of one that it precedes', async () => {
+  test('reopens an append whose answer it undoes, and ends the wait of one that it precedes', async () => {
     const joined = await wellCluster();
     await joined.source.setFaults('secondary-2', { delayMs: 1_000 });
     const sentAtMs = joined.view.atMs;
@@ -150,8 +154,12 @@ describe('a rewind', () => {
     await joined.until(({ commit, waitingCount }) => commit === 1 && waitingCount === 0);
     const waiting = send(joined, 'waiting');
     await joined.source.call('seek', sentAtMs + 500);
-    expect(answered.onDiscarded).toHaveBeenCalledTimes(1);
+    await joined.until(() => !joined.source.status.isSeeking);
+    expect(answered.onRevised.mock.calls).toEqual([[null]]);
     await expect(waiting.outcome).resolves.toMatchObject({ status: 'unknown' });
+    await joined.source.perform({ do: 'kill', node: 'master' });
+    expect(answered.onRevised).toHaveBeenLastCalledWith(expect.objectContaining({ status: 'unknown' }));
+    expect(answered.onDiscarded).not.toHaveBeenCalled();
   });
 });
 

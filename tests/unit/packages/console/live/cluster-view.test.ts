@@ -64,8 +64,8 @@ test('a master that is heard but cannot be read may or may not accept appends, u
   expect(clusterView(stopped, RECEIVED_MS)).toMatchObject({ master: null, closed: { reason: 'no-master' } });
 });
 
-test('a node without a broker cannot tell whether there is a master', () => {
-  const nodes = { 'secondary-1': alone('secondary-1', { status: 'disconnected' }) };
+test.each(['disconnected', 'foreign'])('a node that is %s cannot tell whether there is a master', (status) => {
+  const nodes = { 'secondary-1': alone('secondary-1', { status }) };
   expect(clusterView({ ...knownState(), nodes }, RECEIVED_MS)).toMatchObject({ master: null, closed: undefined });
 });
 

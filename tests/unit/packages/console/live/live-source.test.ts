@@ -163,6 +163,7 @@ describe('an append', () => {
 
   test.each<[status: number, body: object, outcome: object]>([
     [201, receipt, { status: 'acknowledged', ...receipt }],
+    [200, { seq: 5, trimmed: true }, { status: 'acknowledged', repeated: true, w: null, acks: [] }],
     [200, receipt, { status: 'acknowledged', repeated: true }],
     [
       503,

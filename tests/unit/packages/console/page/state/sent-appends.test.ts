@@ -49,6 +49,16 @@ test('an append that the master listed as waiting is unknown if the browser repe
   expect(onTokenRefused).toHaveBeenCalledWith('revoked');
 });
 
+test('an id that is typed again is a retry only for the same entry', async () => {
+  const outcomes = [FAILURES.lost, FAILURES['checked and refused'], FAILURES['checked and refused']];
+  const { appends } = appendsTo(async () => outcomes.shift());
+  for (const stream of [undefined, 'other', undefined]) await appends.submit({ ...REQUEST, id: 'x', stream });
+  expect(appends.list.value.map(({ request, outcome }) => [request.stream, outcome.stored])).toEqual([
+    [undefined, 'unknown'],
+    ['other', false],
+  ]);
+});
+
 test('a refused message returns to the form, but neither over a new one nor beside its own retry', async () => {
   const { appends } = appendsTo(async () => FAILURES['checked and refused']);
   await appends.submit(REQUEST);
