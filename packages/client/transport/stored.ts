@@ -4,7 +4,7 @@
  */
 import { RefusedError, type RlogError, type Stored } from '../errors';
 
-/** What the failure of one attempt says about the entry. */
+/** A verdict is what the failure of one attempt says about the entry. */
 export interface Verdict {
   /** Whether the log has the entry, from this attempt or from any earlier one. */
   readonly stored: Stored;
@@ -27,7 +27,7 @@ export function mayHaveStored({ stored, appended }: Verdict): boolean {
   return stored !== false && appended !== false;
 }
 
-/** What the sender knows about the time before the last attempt. */
+/** The sender's knowledge of the time before the last attempt. */
 interface Earlier {
   /** An earlier attempt may have stored the entry, or may still do so. */
   readonly mayBeStored: boolean;

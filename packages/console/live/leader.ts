@@ -1,6 +1,6 @@
 /** Works out from the nodes' reports which node leads the log, and whether it accepts appends. */
 import type { MasterReport, NodeReport } from '#node/state/report';
-import type { ClusterView } from '../model/view';
+import type { Closed, ClusterView } from '../model/view';
 import type { KnownNode, KnownState } from './known-state';
 
 /** The report of a node that can be read. */
@@ -13,12 +13,6 @@ export interface Leader extends Pick<ClusterView, 'master' | 'closed'> {
   /** The report of `master`. It is null if no node leads, or if the master is heard but cannot be read. */
   readonly leading: Live<MasterReport> | null;
 }
-
-const NO_MASTER = {
-  reason: 'no-master',
-  detail: 'No node leads the log. Appends are accepted again once one does.',
-  missing: [],
-};
 
 /** @param live the reports of the nodes that hold this log */
 export function leaderOf(known: KnownState, live: readonly Live[]): Leader {
@@ -38,8 +32,18 @@ export function leaderOf(known: KnownState, live: readonly Live[]): Leader {
   const mayHaveMaster = live.every(
     ({ report }) => report.status === 'disconnected' && report.nodes.some((id) => mayRunUnread(id, known)),
   );
-  const closed = newestFirst.find(isMaster)?.report.closed ?? (mayHaveMaster ? undefined : NO_MASTER);
+  const closed = newestFirst.find(isMaster)?.report.closed ?? (mayHaveMaster ? undefined : noMaster(live));
   return { leading: null, master: null, closed };
+}
+
+function noMaster(live: readonly Live[]): Closed {
+  const hasFixedRoles = live.some(({ report }) => report.role === 'secondary' && report.fixedMasters !== undefined);
+  const remedy = hasFixedRoles ? 'the master is back, or a standby takes over' : 'one does';
+  return {
+    reason: 'no-master',
+    detail: `No node leads the log. Appends are accepted again once ${remedy}.`,
+    missing: [],
+  };
 }
 
 function isMaster(node: Live): node is Live<MasterReport> {

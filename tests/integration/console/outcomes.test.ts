@@ -84,6 +84,7 @@ testInBrowser(
     await master.process.line('the order', ({ event }) => event === 'member.remove-ordered');
     await page.keyboard.press('Escape');
     await dialog.waitFor({ state: 'detached' });
+    await page.getByRole('alert').getByText('It then takes effect.').waitFor();
     await cluster.startSecondary('secondary-2');
     await row.waitFor({ state: 'detached' });
   }),

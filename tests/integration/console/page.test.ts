@@ -450,6 +450,8 @@ testInBrowser('a fault beyond its limit is not set, and the limits are named', a
     await page.keyboard.press('Tab');
     await page.getByRole('alert').getByText('from 0 to 100 %').waitFor();
     expect(await script(page, (source) => source.asked.filter(([name]) => name === 'setFaults'), null)).toEqual([]);
+    await node.getByRole('button', { name: 'Hold queue' }).click();
+    await page.getByRole('alert').getByText('from 0 to 100 %').waitFor({ state: 'detached' });
   });
 });
 

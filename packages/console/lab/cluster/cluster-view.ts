@@ -25,7 +25,7 @@ export function clusterView(shown: Shown): ClusterView {
   const masterCore = master?.machine.view ?? null;
   const [anyProcess] = world.processes.values();
   const outline = masterCore?.outline ?? anyProcess?.shown.outline;
-  const voters = outline?.newestConfiguration().members?.voters ?? [];
+  const voters = outline?.newestConfiguration().members?.voters;
   const context: NodeContext = {
     world,
     master,

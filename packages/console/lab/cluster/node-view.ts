@@ -18,7 +18,8 @@ export interface NodeContext {
   readonly world: World;
   /** The master whose opinion of the other nodes is shown, or null if no master is up. */
   readonly master: MasterProcess | null;
-  readonly voters: readonly Voter[];
+  /** The voters of the newest configuration, or undefined if no running node knows one. */
+  readonly voters: readonly Voter[] | undefined;
   /** Returns the node's injected faults, or null if it is not a running secondary with a fault injector. */
   faultsOf(node: string): Faults | null;
   /** Whether the user may act on the nodes. */
@@ -61,7 +62,7 @@ export function nodeView(id: string, context: NodeContext): NodeView {
     emptyEpoch: emptyEpochOf(durableRecords),
     holdsLock: world.broker.holder === id,
     isMember: master === null ? undefined : isMember || master.node === id,
-    isVoter: voters.some((voter) => voter.node === id && voter.store === store),
+    isVoter: voters?.some((voter) => voter.node === id && voter.store === store),
     queue: queueOf(id, world),
     lastSeenMs: isMember ? master.machine.view.member(world.now, id).lastSeenMs : null,
     duplicates: world.secondaryOf(id)?.machine.duplicateEntries,

@@ -7,6 +7,7 @@ import { pastedToken } from '#console/model/pasted-token';
 import { Refusal } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import { sentence } from '../format';
+import { useConsole } from '../state/console-state';
 import { changeWait } from './change-wait';
 
 const TEXTS = {
@@ -36,6 +37,7 @@ interface ChangeDialogProps {
 
 export function ChangeDialog({ change, view, operator, onClose }: ChangeDialogProps) {
   const { kind, node } = change;
+  const state = useConsole();
   const dialog = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   const [isBusy, setBusy] = useState(false);
@@ -71,8 +73,12 @@ export function ChangeDialog({ change, view, operator, onClose }: ChangeDialogPr
 
   const { title, effect, verb } = TEXTS[kind];
   const wait = changeWait(change, view);
+  const close = (): void => {
+    if (isBusy && wait !== null) state.notify(`${wait} It then takes effect.`);
+    onClose();
+  };
   return (
-    <dialog ref={dialog} aria-labelledby={titleId} onClose={onClose}>
+    <dialog ref={dialog} aria-labelledby={titleId} onClose={close}>
       <form onSubmit={(event) => void submit(event)}>
         <h2 id={titleId}>{title(node)}</h2>
         <p>{effect}</p>

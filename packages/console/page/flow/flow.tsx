@@ -110,8 +110,11 @@ function NodeBox({ node, at }: NodeBoxProps) {
   const isInMasterColumn = leftPercent < 50;
   return (
     <div class={`flow-box flow-node ${isInMasterColumn ? 'flow-master' : ''}`} style={placed(at)} title={node.id}>
-      <span>
-        <StateMark tone={tone} /> <bdi>{node.id}</bdi>
+      <span class="flow-title">
+        <StateMark tone={tone} />
+        <span class="flow-name">
+          <bdi>{node.id}</bdi>
+        </span>
       </span>
       <small>
         <span>

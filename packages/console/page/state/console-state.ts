@@ -28,7 +28,7 @@ export class ConsoleState {
   private readonly connection = signal<Refusal | 'connected' | 'connecting'>('connecting');
 
   readonly appends: SentAppends;
-  /** The messages with which the user's actions were refused, newest last. */
+  /** The messages with which the user's actions were refused, newest last. The next action clears them. */
   readonly notices = signal<readonly string[]>([]);
   /** The reason that the token dialog shows, or null while the dialog is closed. */
   readonly tokenQuestion = signal<string | null>(null);
@@ -133,6 +133,7 @@ export class ConsoleState {
    * opens the token dialog if the node wants a token.
    */
   async act(action: (source: ClusterSource) => Promise<void>): Promise<boolean> {
+    this.notices.value = [];
     try {
       await action(this.source);
       return true;

@@ -11,7 +11,7 @@ interface FormProps {
 }
 
 export function AppendForm({ view, nodes }: FormProps) {
-  const { appends } = useConsole();
+  const { appends, notices } = useConsole();
   const message = useRef<HTMLInputElement>(null);
   const draft = appends.draft.value;
   const drafted = (name: string) => ({
@@ -24,6 +24,8 @@ export function AppendForm({ view, nodes }: FormProps) {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (!(event.currentTarget instanceof HTMLFormElement)) return;
+    // A notice could cover the new row.
+    notices.value = [];
     void appends.submit(requestOf(new FormData(event.currentTarget)));
     message.current?.focus();
   };

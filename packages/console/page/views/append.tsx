@@ -25,8 +25,11 @@ export function Append({ view }: { readonly view: ClusterView }) {
     if (isInUse) list.current?.firstElementChild?.scrollIntoView({ block: 'nearest' });
   }, [newest?.sentAt, newest?.outcome]);
   const nodes = membersOf(view);
+  // The list may show only its first rows.
+  const unacknowledged = sent.value.filter(({ outcome }) => outcome?.status !== 'acknowledged').length;
+  const tally = unacknowledged > 1 && <span class="quiet">{count(unacknowledged)} without a receipt</span>;
   return (
-    <Panel title="Append" area="area-append">
+    <Panel title="Append" area="area-append" aside={tally}>
       <AppendForm view={view} nodes={nodes.length} />
       {sent.value.length === 0 ? (
         <p class="empty">

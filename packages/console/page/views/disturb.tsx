@@ -47,7 +47,7 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
       title="Stop nodes and inject faults"
       area="area-disturb"
       aside={
-        <button type="button" class="button-small" disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
+        <button type="button" class="button-small" aria-disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
           Heal all
         </button>
       }

@@ -92,7 +92,7 @@ function noteOf(node: NodeView, { head, master, closed }: ClusterView): string {
   if (node.state === 'unreported') return 'This page cannot read its state.';
   if (node.id === master) return node.holdsLock ? 'Leads the log and holds its lock.' : 'Leads the log.';
   if (closed === undefined) return 'It is not known when the master last saw it.';
-  if (master === null) return 'No master is in contact with it.';
+  if (master === null) return node.state === 'stopped' ? 'It is not running.' : 'No master is in contact with it.';
   if (node.lastSeenMs === null) return 'Not seen by the master yet.';
   return node.lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(node.lastSeenMs)} ago.`;
 }

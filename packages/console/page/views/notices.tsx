@@ -1,6 +1,6 @@
 /**
- * Shows why the user's latest actions were refused, until the user dismisses the notices. The notices float
- * above the page, so they do not move its content.
+ * Shows why the user's latest actions were refused, until the user dismisses them or acts again. The notices
+ * float above the page, so they do not move its content.
  */
 import { useConsole } from '../state/console-state';
 

@@ -42,7 +42,11 @@ export function Summary({ view }: { readonly view: ClusterView }) {
           means="Entries that a majority does not hold yet"
           value={exposure === null ? '–' : count(exposure.belowMajority)}
         />
-        <Figure name="Waiting" means="Appends that are not answered yet" value={fromMaster(view.waitingCount)} />
+        <Figure
+          name="Waiting"
+          means="Appends whose request is open at the master"
+          value={fromMaster(view.waitingCount)}
+        />
       </dl>
     </section>
   );

@@ -190,8 +190,10 @@ test.each(['master', 'standby', 'any'])('with leaders=%s, healing cures a forgot
 });
 
 test('while all nodes are down, time stays where it is, and the last steps name the kills', async () => {
-  const { source } = await wellCluster();
+  const joined = await wellCluster();
+  const { source } = joined;
   for (const node of ['master', 'secondary-1', 'secondary-2']) await source.perform({ do: 'kill', node });
+  expect(joined.view.nodes.map(({ isVoter }) => isVoter)).toEqual([undefined, undefined, undefined]);
   const { nowMs } = source.status;
   await expect(source.call('step')).rejects.toThrow('Nothing more happens until you act');
   await expect(source.call('nextMessage', Number.MAX_SAFE_INTEGER)).rejects.toThrow('No node is sending');
