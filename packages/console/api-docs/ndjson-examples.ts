@@ -8,7 +8,8 @@ interface System {
 }
 
 export function ndjsonExamples(): object {
-  // The built-in plugin for OpenAPI 3.1 replaces the function in its own `afterLoad`, which runs before this one.
+  // The built-in plugin for OpenAPI 3.1 replaces the function in its own `afterLoad`, which runs before this
+  // one.
   const afterLoad = ({ fn }: System): void => {
     const { getSampleSchema } = fn;
     fn.getSampleSchema = (schema, mediaType, config, example) =>

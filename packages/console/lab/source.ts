@@ -37,7 +37,9 @@ function labAddress(): string | null {
 function followAddress(source: LabSource): void {
   let opened = labAddress() ?? '';
   let isAway = labAddress() === null;
-  /** The number of addresses that the worker has yet to open. Until then, its states are of the former one. */
+  /**
+   * The number of addresses that the worker has yet to open. Until then, its states are of the former one.
+   */
   let opening = 0;
   const open = (address: string): void => {
     opened = address;
@@ -52,7 +54,8 @@ function followAddress(source: LabSource): void {
   };
   source.subscribe(() => {
     const address = source.status?.scene?.address ?? opened;
-    // If the URL differs from `opened`, the user has just followed a link, whose `hashchange` is still to come.
+    // If the URL differs from `opened`, the user has just followed a link, whose `hashchange` is still to
+    // come.
     if (address === opened || opening > 0 || labAddress() !== opened) return;
     opened = address;
     history.replaceState(null, '', `${location.href.split('#')[0]}${LAB}${address}`);

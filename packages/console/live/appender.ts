@@ -70,8 +70,8 @@ export class Appender {
    * Polls the replication of an entry whose append has timed out (504). Polling ends with any other
    * response, or when the caller's own timeout has passed.
    *
-   * The master has stored the entry by then. A poll that fails says nothing about that, even if its problem has
-   * `stored: false`, so the append's outcome is then unknown.
+   * The master has stored the entry by then. A poll that fails says nothing about that, even if its problem
+   * has `stored: false`, so the append's outcome is then unknown.
    */
   private async pollReplication(
     answer: HttpResponse,

@@ -4,7 +4,9 @@ const CHARACTERS = new Intl.Segmenter();
 /** A character is looked for within this many code units around a cut. A family emoji has 11. */
 const CHARACTER_LENGTH_MAX = 32;
 
-/** Returns the text between two offsets in code units. Each offset moves back to the start of its character. */
+/**
+ * Returns the text between two offsets in code units. Each offset moves back to the start of its character.
+ */
 export function sliceWhole(text: string, from: number, to: number): string {
   return text.slice(characterStart(text, from), characterStart(text, to));
 }

@@ -216,7 +216,9 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   /** The master's count of the nodes that are up, or null if no master reports. */
   readonly quorum: { readonly required: number; readonly alive: number; readonly ok: boolean } | null;
-  /** The reason why appends are refused. It is null if they are accepted, and undefined if that is unknown. */
+  /**
+   * The reason why appends are refused. It is null if they are accepted, and undefined if that is unknown.
+   */
   readonly closed: Closed | null | undefined;
   /** The numbers of entries that a loss of disks could destroy now, or null if no master leads. */
   readonly exposure: {

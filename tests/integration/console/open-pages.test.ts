@@ -1,6 +1,6 @@
 /**
- * A page that stays open shows what a freshly loaded one shows, and agrees with `/health`. A page of every node
- * of `npm start` stays open through a seeded sequence of changes, and is checked after each.
+ * A page that stays open shows what a freshly loaded one shows, and agrees with `/health`. A page of every
+ * node of `npm start` stays open through a seeded sequence of changes, and is checked after each.
  */
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -147,7 +147,9 @@ class WatchedCluster {
   }
 }
 
-/** Each episode begins and ends with a healthy cluster, and yields the name of each step that it has taken. */
+/**
+ * Each episode begins and ends with a healthy cluster, and yields the name of each step that it has taken.
+ */
 const EPISODES = {
   async *secondary(cluster, { secondary }) {
     await cluster.launch('stop', secondary);

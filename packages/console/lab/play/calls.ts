@@ -38,7 +38,10 @@ export interface LabCalls {
   setSlowMotion(isOn: boolean): void;
   /** Runs until a message with an id above `afterId` is in flight, pauses, and returns that message's id. */
   nextMessage(afterId: number): number;
-  /** Performs the act now. The messages `outcome` and `discarded` refer to an append by the number of its call. */
+  /**
+   * Performs the act now. The messages `outcome` and `discarded` refer to an append by the number of its
+   * call.
+   */
   perform(act: Act): void;
   /**
    * Returns a link, from `#lab` on, to the cluster or run at that time. A scene's link names its current

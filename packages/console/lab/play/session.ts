@@ -24,8 +24,8 @@ const SLICE_MS = 10;
 /** The speed while a message travels in slow motion. A hop of 1 to 3 ms then takes 0.4 to 1.2 s. */
 const SLOW_MOTION_SPEED = 1 / 400;
 /**
- * How far beyond the recorded acts a single step looks for the next event, in simulated milliseconds. It covers
- * the longest pause of a working node, and a scene's longest step.
+ * How far beyond the recorded acts a single step looks for the next event, in simulated milliseconds. It
+ * covers the longest pause of a working node, and a scene's longest step.
  */
 const SILENCE_MS_MAX = 60_000;
 
@@ -137,8 +137,8 @@ export class Session {
   }
 
   /**
-   * Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick. Returns
-   * false, at the same time as before, if nothing is going to happen.
+   * Pauses, and runs until a state machine has taken a *busy step*, which is any step but an idle tick.
+   * Returns false, at the same time as before, if nothing is going to happen.
    */
   step(): boolean {
     const { busySteps } = this.stage.world.trace;
@@ -156,8 +156,8 @@ export class Session {
   }
 
   /**
-   * Pauses, and runs until a message with an id above `afterId` is in flight. Returns that message's id. Returns
-   * null, at the same time as before, if none is going to be sent.
+   * Pauses, and runs until a message with an id above `afterId` is in flight. Returns that message's id.
+   * Returns null, at the same time as before, if none is going to be sent.
    */
   runToMessage(afterId: number): number | null {
     const next = () =>
@@ -233,8 +233,8 @@ export class Session {
   }
 
   /**
-   * Replays from time 0 until the trace has counted `busySteps` busy steps, which it must have counted before.
-   * Returns the count before the last event.
+   * Replays from time 0 until the trace has counted `busySteps` busy steps, which it must have counted
+   * before. Returns the count before the last event.
    */
   private replayToBusyStep(busySteps: number): number {
     this.restart();

@@ -89,7 +89,9 @@ export class SentAppends {
     return this.settle(sent, await this.attempt(sent, controller.signal));
   }
 
-  /** Records the outcome of the last attempt, or with null that it waits again. Returns what the row shows. */
+  /**
+   * Records the outcome of the last attempt, or with null that it waits again. Returns what the row shows.
+   */
   private settle({ request }: SentAppend, last: AppendOutcome | null): AppendOutcome | null {
     const current = this.appends.value.find((each) => each.request === request);
     if (current === undefined) return null;

@@ -2,8 +2,8 @@
  * Finds the consumers that are *stalled*: an entry has long waited for them, and their position has not moved
  * for as long. A consumer that works off an old backlog is not stalled.
  *
- * The time of a consumer's last move comes from its own stream, so it does not depend on how long the page has
- * been watching.
+ * The time of a consumer's last move comes from its own stream, so it does not depend on how long the page
+ * has been watching.
  */
 import type { ConsumerInfo, LogReader } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';

@@ -1,4 +1,6 @@
-/** Shows the sign-in dialog, with the reason why a token is needed. It stays open until a token is accepted. */
+/**
+ * Shows the sign-in dialog, with the reason why a token is needed. It stays open until a token is accepted.
+ */
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { pastedToken } from '#console/model/pasted-token';
 import { Refusal } from '#console/model/source';

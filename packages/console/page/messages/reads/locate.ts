@@ -33,8 +33,8 @@ export async function seqOfTime(reader: LogReader, retained: SeqRange, ms: numbe
 }
 
 /**
- * Returns the seq of the first selected entry from `query.from` on, or else of the last one before it. Returns
- * null if no entry is selected.
+ * Returns the seq of the first selected entry from `query.from` on, or else of the last one before it.
+ * Returns null if no entry is selected.
  */
 export async function nearestSelected(reader: LogReader, query: ScanQuery): Promise<number | null> {
   return (await firstSelected(reader, query, {})) ?? firstSelected(reader, query, { order: 'desc' });
