@@ -80,14 +80,7 @@ function Sent({ append, view, nodes }: SentProps) {
       {outcome?.status === 'acknowledged' && outcome.repeated === true && (
         <p class="quiet">The log already had this entry, so nothing new was stored.</p>
       )}
-      {outcome !== null && outcome.status !== 'acknowledged' && (
-        <>
-          <p class="quiet">
-            {sentence(outcome.detail)} {storedText(outcome)}
-          </p>
-          <Retry append={append} />
-        </>
-      )}
+      {outcome !== null && outcome.status !== 'acknowledged' && <Failure append={append} failure={outcome} />}
     </li>
   );
 }
@@ -118,10 +111,10 @@ function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: 
 }
 
 /**
- * Offers to retry an append that is not acknowledged. It also shows the id, which the user needs in order to
- * retry at another node.
+ * Says why an append is not acknowledged, and offers to retry it. It also shows the id, which the user needs
+ * in order to retry at another node.
  */
-function Retry({ append }: { readonly append: SentAppend }) {
+function Failure({ append, failure }: { readonly append: SentAppend; readonly failure: AppendFailure }) {
   const { appends } = useConsole();
   const repeat = ({ currentTarget }: { readonly currentTarget: HTMLElement }): void => {
     // The button disappears with its row, and would lose the keyboard focus.
@@ -129,9 +122,9 @@ function Retry({ append }: { readonly append: SentAppend }) {
     void appends.repeat(append);
   };
   return (
-    <p class="flight quiet">
+    <p class="flight flight-failed quiet">
       <span>
-        Id <code>{append.request.id}</code>
+        {sentence(failure.detail)} {storedText(failure)} Id <code>{append.request.id}</code>
       </span>
       <button type="button" class="button-small" onClick={repeat}>
         Send again
