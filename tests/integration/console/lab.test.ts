@@ -181,13 +181,22 @@ testInBrowser('the list of appends follows a rewind and a change of scene', asyn
   await page.getByRole('button', { name: 'Slow motion' }).click();
   await page.getByText('All 3 nodes are up.').waitFor();
   const rows = page.locator('.sent-append');
+  const play = page.locator('.lab-play');
+  // Time runs only while an append waits. After the rewind, it would otherwise replay the undone appends.
+  const pause = async () => {
+    await play.getByText('Pause').click();
+    await play.getByText('Play').waitFor();
+  };
   const append = async (message) => {
     await page.getByLabel('Message', { exact: true }).fill(message);
     await page.keyboard.press('Enter');
+    await play.click();
     await rows.filter({ hasText: message }).getByText('Acknowledged').waitFor();
+    await pause();
   };
+  await pause();
   const slider = page.getByLabel('Simulated time');
-  const before = await slider.inputValue();
+  const before = `${Number(await slider.inputValue()) - 1}`;
   for (const message of ['early', 'late']) await append(message);
   await slider.fill(before);
   await append('instead');
