@@ -13,6 +13,7 @@
  */
 import type { TrimmedRange } from './bookkeeping';
 import type { Identity } from './identity';
+import { InvariantError } from './invariant';
 
 export interface HardState {
   /** The highest epoch that the node has adopted (Raft: currentTerm), or 0 if it has adopted none. */
@@ -43,3 +44,17 @@ export interface HardState {
 
 /** The hard state of a new store. */
 export const NO_HARD_STATE: HardState = { epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 };
+
+type Vote = Pick<HardState, 'epoch' | 'reign' | 'votedFor'>;
+
+/**
+ * Throws an `InvariantError` unless `next` may replace `current` within one log and branch: the epoch never
+ * falls, and a node gives one vote in each epoch (Raft §5.2).
+ */
+export function checkVote(current: Vote, next: Vote): void {
+  const { epoch, reign, votedFor } = current;
+  if (next.epoch < epoch) throw new InvariantError('the epoch never falls', { epoch, next: next.epoch });
+  if (next.epoch > epoch || (next.reign === reign && next.votedFor === votedFor)) return;
+  const values = { epoch, reign, votedFor, nextReign: next.reign, nextVote: next.votedFor };
+  throw new InvariantError('an epoch has one vote', values);
+}

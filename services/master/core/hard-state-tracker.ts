@@ -3,7 +3,7 @@
  * commit index and the trim point.
  */
 
-import type { HardState } from '#protocol/hard-state';
+import { checkVote, type HardState } from '#protocol/hard-state';
 import { type Identity, longerOf } from '#protocol/identity';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { MessageOf } from '#protocol/wire/messages';
@@ -33,6 +33,7 @@ export class HardStateTracker {
   /** Saves the change, together with the present commit index and trim point. */
   save(change: Partial<Pick<HardState, 'epoch' | 'reign' | 'votedFor' | 'identity'>>, { out }: Step): void {
     const { epoch, reign, votedFor, identity } = { ...this.current, identity: this.identity, ...change };
+    checkVote(this.current, { epoch, reign, votedFor });
     const { durableCommitIndex: commit, trimPoint, outline } = this.log;
     const first = outline.firstSeqAt(commit);
     // The repair of a damaged store may lose trim records. A committed trim is therefore saved in the hard

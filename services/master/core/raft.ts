@@ -14,9 +14,10 @@
  * half-open connection, and safety comes from epochs rather than from the lock.
  */
 import type { Identity } from '#protocol/identity';
+import { InvariantError } from '#protocol/invariant';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import type { EpochId, Sender } from '#protocol/wire/messages';
+import { type EpochId, isSameEpoch, type Sender } from '#protocol/wire/messages';
 import type { Campaign } from './election/campaign';
 import { contradiction } from './election/force';
 import type { Step } from './events';
@@ -103,6 +104,7 @@ export class Raft implements RaftNode {
   }
 
   becomeCandidate(campaign: Campaign): void {
+    this.checkTransition('standby', 'candidate', campaign.epochId);
     this.phase = new Candidate(this, campaign);
     this.state.counters.electionsStarted += 1;
     // A master may give restarted in-memory members their votes back only if no standby can have been elected
@@ -112,6 +114,7 @@ export class Raft implements RaftNode {
   }
 
   becomeLeader(epochId: Sender, step: Step): void {
+    this.checkTransition('candidate', 'leader', epochId);
     this.phase = new Leader(this, epochId);
     this.state.isNominated = false;
     this.state.counters.electionsWon += 1;
@@ -194,5 +197,21 @@ export class Raft implements RaftNode {
     this.state.broker.giveUpLock();
     const facts = { epoch: this.epoch.epoch, waitingFor: this.waitingFor(step.now) };
     step.out.push({ do: 'yield', isOutnumbered }, trace('info', 'lock.released', facts));
+  }
+
+  /**
+   * Throws an `InvariantError` unless the node may campaign or lead in this epoch. It must come from the
+   * previous phase, with a durable log of earlier epochs. A leader must also have voted for itself.
+   */
+  private checkTransition(from: 'standby' | 'candidate', to: 'candidate' | 'leader', id: EpochId): void {
+    const { log, hardState, self } = this.state;
+    const { current } = hardState;
+    const { lastEpoch, lastIndex: last } = log.outline;
+    const hasOwnVote = isSameEpoch(id, current) && current.votedFor === `${self.node}/${self.store}`;
+    const isOwnEpoch = id.epoch > lastEpoch && (to === 'leader' ? hasOwnVote : id.epoch > current.epoch);
+    if (this.phase.name === from && log.isIdle && isOwnEpoch) return;
+    const epochs = { epoch: id.epoch, lastEpoch, votedIn: current.epoch, votedFor: current.votedFor };
+    const values = { phase: this.phase.name, ...epochs, durable: log.durableIndex, last };
+    throw new InvariantError(`a ${to} comes from a ${from}, with a durable log and an epoch of its own`, values);
   }
 }

@@ -238,9 +238,12 @@ export class Replication {
   }
 
   private ack(out: SecondaryEffect[]): void {
-    const { ballot, reporter, session } = this.parts;
+    const { ballot, reporter, session, placement, integrity } = this.parts;
     const { matchesMaster, ackedIndex } = this.view;
-    if (matchesMaster && session.connected && ballot.isDurable) reporter.ack(ackedIndex, out);
+    if (!matchesMaster || !session.connected || !ballot.isDurable) return;
+    // A node whose log differs acks index 0.
+    if (integrity.agrees) placement.recordAck(ackedIndex);
+    reporter.ack(ackedIndex, out);
   }
 
   private fetch(now: number, random: number, out: SecondaryEffect[]): void {

@@ -11,7 +11,7 @@
  * The class owns the outline (epochs and control records), the group commit, the running checksums at recent
  * indexes, and the commit index. Positions are record indexes unless their name says `Seq`, and 0 means
  * "nothing yet". The *visible head* is the last durable record that is not part of an incomplete unit
- * (units.ts). These invariants hold:
+ * (units.ts). These invariants hold, and each change checks the order of the indexes (`checkOrder`):
  *
  * - `durableIndex` ≤ `outline.lastIndex`, and they are equal exactly when `isIdle`.
  * - `commitIndex` can rise up to `outline.lastIndex`, so it may be above `durableIndex`. It falls only after
@@ -28,6 +28,7 @@
  */
 import { trimmedRange } from '../bookkeeping';
 import type { HardState } from '../hard-state';
+import { InvariantError } from '../invariant';
 import type { LogRecord } from '../record';
 import { type Trace, trace } from '../trace';
 import { endOf, type MessageOf, type Sender, type WireMessage } from '../wire/messages';
@@ -361,7 +362,9 @@ export class ReplicaLog {
   /** Hands the next group to the store, unless one is under way or every record is durable. */
   flush(out: LogEffects): void {
     const group = this.groups.take();
-    if (group !== null) out.push({ do: 'store', ...group });
+    if (group === null) return;
+    this.checkOrder();
+    out.push({ do: 'store', ...group });
   }
 
   /**
@@ -376,10 +379,8 @@ export class ReplicaLog {
     const last = records.at(-1);
     if (last === undefined) return records;
     this.visibleIndex = Math.max(this.visibleIndex, wholeIndexAt(last));
-    const { durableIndex } = this;
-    const { lastIndex } = this.mutableOutline;
-    if (durableIndex > lastIndex) throw new Error(`durable up to ${durableIndex}, and the log ends at ${lastIndex}`);
-    this.trail.record(durableIndex, checksum);
+    this.checkOrder();
+    this.trail.record(this.durableIndex, checksum);
     return records;
   }
 
@@ -397,6 +398,7 @@ export class ReplicaLog {
   dropUnstored(): void {
     this.truncateAfter(this.durableIndex);
     this.committed = this.durableCommitIndex;
+    this.checkOrder();
   }
 
   /**
@@ -408,6 +410,7 @@ export class ReplicaLog {
     const known = Math.min(index, this.wholeIndex);
     if (known <= this.committed) return false;
     this.committed = known;
+    this.checkOrder();
     return true;
   }
 
@@ -440,6 +443,7 @@ export class ReplicaLog {
 
   recordDropped(dropped: Dropped): void {
     this.base = Math.max(this.base, dropped.baseIndex);
+    this.checkOrder();
     this.drops.recordDropped(dropped);
   }
 
@@ -481,6 +485,7 @@ export class ReplicaLog {
     if (index < this.committed) return { isRefused: true, facts };
     const event = ends.log === identity ? 'log.truncated' : 'log.truncated-to-branch';
     this.truncateAfter(index);
+    this.checkOrder();
     if (afterSeq < lastSeq) this.lastTruncatedSeqs = { from: afterSeq + 1, to: lastSeq };
     out.push(trace('warn', event, facts), { do: 'truncate', index }, { do: 'visible' });
     return { isRefused: false, facts };
@@ -494,8 +499,9 @@ export class ReplicaLog {
     const { wholeIndex: index, durableSeq: afterSeq } = this;
     const { lastIndex, lastSeq } = this.mutableOutline;
     if (index === lastIndex) return;
-    if (!this.isIdle) throw new Error(`the unit after record ${index} is to be truncated during a write`);
+    if (!this.isIdle) throw this.broken('a unit is truncated only in a durable log');
     this.truncateAfter(index);
+    this.checkOrder();
     this.lastTruncatedSeqs = { from: afterSeq + 1, to: lastSeq };
     out.push(trace('warn', 'log.unit-truncated', { afterSeq, lastSeq }), { do: 'truncate', index });
   }
@@ -544,6 +550,22 @@ export class ReplicaLog {
     return store === expected.store && isAtLeastAsUpToDate(this.durableEnd, endOf(expected));
   }
 
+  private checkOrder(): void {
+    const { base, savedCommit, committed, visibleIndex, durableIndex } = this;
+    const { lastIndex } = this.mutableOutline;
+    if (visibleIndex > durableIndex || durableIndex > lastIndex) throw this.broken('visible <= durable <= last');
+    if (this.isIdle !== (durableIndex === lastIndex)) throw this.broken('every record is durable or waits for a write');
+    if (committed > lastIndex) throw this.broken('commit <= last');
+    if (Math.max(base, savedCommit) > this.durableCommitIndex)
+      throw this.broken('only a durable commit is saved or dropped');
+  }
+
+  private broken(rule: string, more: Readonly<Record<string, number>> = {}): InvariantError {
+    const { base, savedCommit, committed: commit, visibleIndex: visible, durableIndex: durable, isIdle } = this;
+    const last = this.mutableOutline.lastIndex;
+    return new InvariantError(rule, { ...more, base, savedCommit, commit, visible, durable, last, isIdle });
+  }
+
   private advanceFirstSeq(first: number, out: LogEffects): void {
     if (first <= this.first) return;
     this.first = first;
@@ -560,8 +582,7 @@ export class ReplicaLog {
    * an epoch does.
    */
   private truncateAfter(index: number): void {
-    if (index < this.durableCommitIndex)
-      throw new Error(`a truncation after ${index} would remove committed records up to ${this.durableCommitIndex}`);
+    if (index < this.durableCommitIndex) throw this.broken('no committed record is truncated', { after: index });
     this.truncationCount += 1;
     this.visibleIndex = Math.min(this.visibleIndex, index);
     this.wholeIndex = this.visibleIndex;

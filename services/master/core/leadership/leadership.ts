@@ -11,6 +11,7 @@
  * configuration in the log, whether or not that configuration is committed (thesis §4.1).
  */
 
+import { InvariantError } from '#protocol/invariant';
 import type { BatchHeader, ReplicaLog } from '#protocol/log/replica-log';
 import { othersOf } from '#protocol/nodes';
 import { type LogRecord, type MembersControl, type TrimBounds, trimControl, type Voter } from '#protocol/record';
@@ -251,6 +252,8 @@ export class Leadership {
     const heldByMajority = this.majorityOf('indexOf');
     // `visible` tells the driver that the part of the log that readers see has changed.
     if (this.mayCount(heldByMajority) && log.recordCommit(heldByMajority)) out.push({ do: 'visible' });
+    const { commitIndex: commit, durableIndex: durable } = log;
+    if (commit > durable) throw new InvariantError('a leader commits only what it has stored', { commit, durable });
     // With QUORUM_APPEND=false, it is enough that the first records are durable.
     const reachedIndex = this.start.withoutQuorum ? log.durableIndex : log.commitIndex;
     if (!this.isOpen && this.opensAt(reachedIndex)) {

@@ -336,9 +336,9 @@ export class Leader implements Phase {
     const wholeIndex = log.wholeIndexOf(report);
     const hasMoved = membership.table.recordPosition(report, checksum, step.out, wholeIndex);
     // A member may know a higher commit index from an earlier leader. This leader adopts that index, but only
-    // up to the last record that the member shares with it.
+    // up to the last durable record that the member shares with it.
     const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
-    if (log.recordCommit(Math.min(commit, wholeIndex))) step.out.push({ do: 'visible' });
+    if (log.recordCommit(Math.min(commit, wholeIndex, log.durableIndex))) step.out.push({ do: 'visible' });
     if (!hasMoved) return;
     this.leadership.advance(step.out);
     this.confChanges.proceed(step);

@@ -9,6 +9,7 @@
  *   been compared with the master's (`matchesMaster`).
  * - If the batch contradicts the log, nothing is appended (Raft's log matching, §5.3).
  */
+import { InvariantError } from '#protocol/invariant';
 import type { OutlineView } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { LogRecord } from '#protocol/record';
@@ -41,6 +42,8 @@ export class Placement {
   readonly buffer: ReorderBuffer;
   /** The number of entries discarded as duplicates. `counters.duplicates` counts control records too. */
   duplicateEntries = 0;
+  /** The highest index that was acked since the log became synced. */
+  private acked = 0;
   private readonly log: ReplicaLog;
   private readonly counters: Pick<Counters, 'duplicates'>;
 
@@ -60,6 +63,19 @@ export class Placement {
   becomeUnchecked(): void {
     this.matchesMaster = false;
     this.buffer.clear();
+    this.acked = 0;
+  }
+
+  /**
+   * Records an ack of the records up to `index`, on which the master may commit. Throws an `InvariantError`
+   * unless those records are durable, and include all that were acked in this epoch.
+   */
+  recordAck(index: number): void {
+    const { acked } = this;
+    const { durableIndex: durable } = this.log;
+    if (index < acked || index > durable)
+      throw new InvariantError('acked records are durable, and stay for the epoch', { index, acked, durable });
+    this.acked = index;
   }
 
   /**

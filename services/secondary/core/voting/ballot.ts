@@ -18,7 +18,7 @@
  * candidate.
  */
 
-import type { HardState } from '#protocol/hard-state';
+import { checkVote, type HardState } from '#protocol/hard-state';
 import { extendsLog, type Identity, isPrefixOf, longerOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -231,7 +231,17 @@ export class Ballot {
     return isAtLeastAsUpToDate(theirs, log.outline.last);
   }
 
+  /**
+   * Returns whether the epoch of `next` counts in the same log and branch as the current one. For a blank
+   * node that matters only if it votes, because it may follow an elected master of any epoch.
+   */
+  private staysInLog({ log, votedFor }: Pick<HardState, 'log' | 'votedFor'>): boolean {
+    const { identity, hardState } = this;
+    return identity === null ? log === hardState.log && votedFor !== null : !extendsLog(log, identity);
+  }
+
   private save(hardState: Omit<HardState, 'commit'>, out: SecondaryEffect[]): void {
+    if (this.staysInLog(hardState)) checkVote(this.hardState, hardState);
     const commit = this.parts.log.durableCommitIndex;
     this.hardState = { ...hardState, commit, ...this.parts.log.trimPoint.toSave };
     this.savedCommit = commit;

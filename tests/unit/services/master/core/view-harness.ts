@@ -76,10 +76,10 @@ export class ViewHarness {
   }
 
   /** The master requests votes for an epoch, and its own vote is durable. */
-  requestVotes(now = 0): this {
+  requestVotes(now = 0, epoch = 2): this {
     const { settings, log, self } = this.state;
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
-    const epochId = { epoch: 2, reign: REIGN, log: this.view.identity };
+    const epochId = { epoch, reign: REIGN, log: this.view.identity };
     const options = { epochId, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
     this.raft.becomeCandidate(new Campaign(log, options));
     this.candidate.campaign.recordOwnVoteDurable(now, []);
@@ -89,9 +89,16 @@ export class ViewHarness {
   /** The master leads, and waits for a majority to hold its first record. */
   lead(): this {
     const out: MasterEffect[] = [];
-    this.raft.becomeLeader({ epoch: 2, reign: REIGN, log: this.view.identity }, { now: 0, out });
+    this.elect(2, out);
     this.store(out);
     return this;
+  }
+
+  /** The master wins the election of an epoch, and hands its first records to the store. */
+  elect(epoch: number, out: MasterEffect[]): void {
+    if (this.raft.phase.name === 'standby') this.requestVotes(0, epoch);
+    this.state.hardState.save({ epoch, reign: REIGN, votedFor: 'master/M' }, { now: 0, out: [] });
+    this.raft.becomeLeader({ epoch, reign: REIGN, log: this.view.identity }, { now: 0, out });
   }
 
   /** What was given to the store is durable. */

@@ -1,5 +1,5 @@
 import type { MasterEffect } from '#master/core/events';
-import { beat, REIGN, SETTINGS } from './leadership-harness';
+import { beat, SETTINGS } from './leadership-harness';
 import { ENTRIES, LOG, openMaster, ViewHarness } from './view-harness';
 
 type Act = (master: ViewHarness) => void;
@@ -124,7 +124,7 @@ describe('the bytes in flight', () => {
     const former = master.leader.publisher.window.take();
     const step = { now: 0, out: [] };
     master.raft.stepDown(3, step);
-    master.raft.becomeLeader({ epoch: 4, reign: 'r4', log: LOG }, step);
+    master.elect(4, step.out);
     master.store(step.out);
     const { window } = master.leader.publisher;
     const own = window.take();
@@ -178,8 +178,9 @@ describe('a log that the broker may be told of', () => {
   });
 
   test('is none while the records of its bootstrap are on their way to the store', () => {
-    const { state, raft, view } = new ViewHarness({ voters: [] });
-    raft.becomeLeader({ epoch: 1, reign: REIGN, log: null }, { now: 0, out: [] });
+    const master = new ViewHarness({ voters: [] });
+    const { state, view } = master;
+    master.elect(1, []);
     expect(view.outline.newestConfiguration().members).not.toBeNull();
     expect(view.holdsLog).toBe(false);
     state.log.recordStored(0, 0);
@@ -264,8 +265,8 @@ describe('what if nodes were lost', () => {
 
 test.each<[phase: string, create: () => ViewHarness, epoch: number]>([
   ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }), 9],
-  ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }).up().lead(), 2],
-  ['leader', () => openMaster({ hardState: { epoch: 9 } }), 2],
+  ['recovering', () => new ViewHarness({ hardState: { epoch: 1 } }).up().lead(), 2],
+  ['leader', () => openMaster({ hardState: { epoch: 1 } }), 2],
 ])('a master is %s, in the epoch of its leadership or of its hard state', (phase, create, epoch) => {
   const { view } = create();
   expect([view.phaseName, view.epoch.epoch]).toEqual([phase, epoch]);
