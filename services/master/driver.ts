@@ -212,6 +212,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     const { broker, requests, pending } = this.parts;
     switch (effect.do) {
       case 'store':
+        return this.store(effect, () => this.dispatch({ type: 'written', generation: effect.generation }));
       case 'saveHardState':
       case 'truncate':
       case 'drop':

@@ -195,10 +195,7 @@ function commonBrokerOptions({ settings, logger, fail }: Context) {
 
 function createReader(view: MasterView, { store, restart }: Context): StoreReader {
   const position = () => {
-    const { firstVisible: first, lastInput, head, commit, epoch, outline, phaseName } = view;
-    // `head` is the end of this node's own log. `logHead` is the end of the leader's log, which a master
-    // knows only while it leads.
-    const logHead = phaseName === 'leader' ? head : null;
+    const { firstVisible: first, lastInput, head, commit, epoch, outline, logHead } = view;
     return { first, lastInput, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
   };
   // This node's log counts as foreign if members with another log keep this master from leading.

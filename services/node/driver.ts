@@ -267,9 +267,10 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     }
   }
 
-  private store({ generation, records }: Group): void {
+  /** Hands a group to the store, and reports the outcome. `onWritten` is that of `LogStore.append`. */
+  protected store({ generation, records }: Group, onWritten?: () => void): void {
     const { store, machine } = this.parts;
-    store.append(records, machine.view.mayUseReserve).then(
+    store.append(records, machine.view.mayUseReserve, onWritten).then(
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);

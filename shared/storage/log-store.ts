@@ -220,8 +220,11 @@ export interface LogStore extends StreamLookups {
    * @param mayUseReserve makes the store take these entries during a `shortage` too, as far as
    * `DiskSpace.take` allows. It is meant for consumers' positions and fences, and for entries that a master
    * has already accepted and cannot commit without this node.
+   * @param onWritten is called once the records are in the file and only their sync is left. From then on
+   * they survive a kill of the process, and the call can fail only fatally. It is not called for a group that
+   * is synced in slices, or by a store that has nothing to sync. It must not throw.
    */
-  append(records: readonly LogRecord[], mayUseReserve?: boolean): Promise<void>;
+  append(records: readonly LogRecord[], mayUseReserve?: boolean, onWritten?: () => void): Promise<void>;
 
   /**
    * Saves the hard state, and resolves when it is durable. The identity is saved first, so that a crash

@@ -43,7 +43,7 @@ test('the lock keeps one holder in 6 seeds of the schedule "fallback lock"', () 
 });
 
 describe.each([0, ...beyondCiSample(20)].map((offset) => FIRST_SEED + offset))('20 seeds from %i', (seed) => {
-  test.each(['restarts', 'restarts after failover', 'bit rot'])(
+  test.each(['restarts', 'restarts after failover', 'bit rot', 'unsynced'])(
     'keep every guarantee in the schedule "%s"',
     (schedule) => {
       expect(failureOf('--seed', seed, '--runs', 20, '--schedule', schedule)).toBeNull();

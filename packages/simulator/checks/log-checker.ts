@@ -22,6 +22,7 @@
  * - S8: No disk truncates for the master of another log, or mixes the records of two logs. A node shows every
  *   record that its disk holds.
  * - F1: A leadership opens only once the format record is committed.
+ * - S10: A group that is published before it is durable misleads no node and no reader (unsynced.ts).
  * - removal: A removed node does not lead, and is no member until an operator admits it.
  * - transfer: The successor in a leadership transfer has held the master's last record.
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
@@ -47,6 +48,7 @@ import { CommitBook } from './commit-book';
 import type { GuaranteeLedger } from './guarantee-ledger';
 import { TrimBook } from './trim-book';
 import { checkBoundary, checkNewRecord } from './units';
+import { checkUnsynced, NeverSynced } from './unsynced';
 import { Violation } from './violation';
 
 /** A record that some disk has stored. */
@@ -85,13 +87,14 @@ export class LogChecker implements Watcher {
   truncations = 0;
   /**
    * The number of truncated entries that were the last of their unit. Any other truncated entry may belong to
-   * a unit that was never stored completely.
+   * a unit that was never stored completely. The entries that their master has never synced are not counted.
    */
   wholeTruncations = 0;
   /** The number of leaderships that took appends. */
   leaderships = 0;
   readonly committed = new CommitBook();
   readonly trims = new TrimBook();
+  private readonly neverSynced = new NeverSynced();
   /**
    * The highest trim point that each disk has saved in its hard state. The master announces this point, so a
    * node can know of a trim without holding a trim record.
@@ -182,6 +185,7 @@ export class LogChecker implements Watcher {
   }
 
   stored(disk: DiskModel, record: LogRecord): void {
+    this.neverSynced.recordStored(disk, record);
     const before = disk.durableRecords[record.index - 2];
     this.checkPosition(disk, record, before);
     const tracked = this.trackedOf(disk);
@@ -225,12 +229,16 @@ export class LogChecker implements Watcher {
       throw new Violation('S2', `${disk.node} drops ${index}, and its disk knows of no committed trim that says so`);
   }
 
+  lostUnsynced(disk: DiskModel, records: readonly LogRecord[]): void {
+    if (this.processes.get(disk)?.machine instanceof MasterMachine) this.neverSynced.recordLost(disk, records);
+  }
+
   truncated(disk: DiskModel, record: LogRecord): void {
     const { outline, ids, savedCommit } = this.trackedOf(disk);
     outline.truncateAfter(record.index - 1);
     if (record.id !== null) {
       this.truncations += 1;
-      if (!isInsideUnit(record)) this.wholeTruncations += 1;
+      if (!isInsideUnit(record) && !this.neverSynced.has(record)) this.wholeTruncations += 1;
       if (ids.get(record.id) === record) ids.delete(record.id);
     }
     if (!this.ledger.hasNoRollback) return;
@@ -396,6 +404,7 @@ export class LogChecker implements Watcher {
     // Only a leader is checked, because a candidate fetches at most one batch.
     if (machine.view.phaseName === 'leader' && machine.view.inFlightBytes > this.bounds.inFlightBytes)
       throw new Violation('bounds', `${node} has ${machine.view.inFlightBytes} bytes in flight`);
+    checkUnsynced(disk, machine.view, effects);
     if (!this.ledger.hasNoRollback) return;
     for (const effect of effects) {
       if (effect.do === 'broadcast' && effect.message.type === 'announce') this.checkReign(effect.message);
@@ -412,6 +421,8 @@ export class LogChecker implements Watcher {
         this.checkComplete(process, disk.durableRecords, machine.view.epoch.epoch);
       } else if (effect.do === 'trace' && effect.event === 'member.differs' && this.ledger.isGuaranteed)
         throw new Violation('S1', `${node} takes a log for another: ${JSON.stringify(effect.facts)}`);
+      else if (effect.do === 'renewStore' && this.ledger.isGuaranteed)
+        throw new Violation('S10', `${node} takes its disk for rolled back, and has lost nothing that it synced`);
     }
   }
 

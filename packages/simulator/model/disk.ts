@@ -10,12 +10,16 @@
  *                 ├──no free space──▶ reported as failed, with nothing written
  *                 ├──broken disk──▶ reported as failed, with a prefix written
  *                 └──crash──▶ a prefix of the queued work may have reached the disk
+ *
+ * A master's write has a further state. It is *written* once it is in the page cache, even on a stalled disk.
+ * From then on only its sync can fail, and it survives a kill of the process but not a power loss.
  */
 import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import type { DropEffect } from '#protocol/log/drops';
 import { LogOutline } from '#protocol/log/outline';
 import type { Hole } from '#protocol/log/repair';
+import { slicesOf } from '#protocol/log/slices';
 import { wholeIndexAt } from '#protocol/log/units';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { StreamIndex } from '#protocol/stream-index';
@@ -35,6 +39,7 @@ interface Write {
   readonly records: readonly LogRecord[];
   readonly done: (end: WriteEnd) => void;
   readonly mayUseReserve: boolean;
+  readonly onWritten: (() => void) | undefined;
 }
 
 /** A write, or a truncation of the records after the index `after`. */
@@ -50,6 +55,8 @@ export interface DiskSnapshot {
 export interface DiskWatcher {
   stored(disk: DiskModel, record: LogRecord): void;
   truncated(disk: DiskModel, record: LogRecord): void;
+  /** The disk has lost records that were written, but never synced. */
+  lostUnsynced(disk: DiskModel, records: readonly LogRecord[]): void;
   dropped(disk: DiskModel, index: number): void;
   savedHardState(disk: DiskModel, hardState: HardState): void;
 }
@@ -101,6 +108,8 @@ export class DiskModel {
   private checksums: number[] = [];
   private readonly indexOfId = new Map<string, number>();
   private queue: Task[] = [];
+  /** The write at the head of the queue if only its sync is left, and otherwise null. */
+  private syncing: Write | null = null;
   private isBusy = false;
   /** The number of requested saves of the hard state. It gives each save its sequence number. */
   private hardStateSaves = 0;
@@ -189,9 +198,38 @@ export class DiskModel {
     return record === undefined ? null : isSameEntry(entryOf(record.bytes), { ...content, id });
   }
 
-  write(records: readonly LogRecord[], done: (end: WriteEnd) => void, mayUseReserve = false): void {
+  write(records: readonly LogRecord[], done: Write['done'], mayUseReserve = false, onWritten?: () => void): void {
     for (const record of records) this.addToView(record);
-    this.enqueue({ records, done, mayUseReserve });
+    this.enqueue({ records, done, mayUseReserve, onWritten });
+  }
+
+  /** The records that are written, and wait for their sync. */
+  get unsynced(): readonly LogRecord[] {
+    return this.syncing?.records ?? [];
+  }
+
+  /** Loses the page cache, except for a torn prefix of the running write. The process must be killed next. */
+  losePower(): void {
+    const { random, faults } = this.parts;
+    if (this.syncing !== null) this.loseUnsynced(this.syncing, random.chance(faults.tornRate));
+  }
+
+  /** Fails the running sync, as a file system does that finds out only then that it is full. */
+  failSync(): void {
+    const write = this.syncing;
+    if (write === null) return;
+    this.loseUnsynced(write, false);
+    this.crashes += 1;
+    this.isBusy = false;
+    write.done({ fatal: true, what: 'the log could not be synced: no space left' });
+  }
+
+  private loseUnsynced({ records }: Write, isTorn: boolean): void {
+    const kept = isTorn ? this.parts.random.below(records.length + 1) : 0;
+    this.syncing = null;
+    this.queue = [];
+    this.makeDurable(records, kept);
+    this.parts.watcher?.lostUnsynced(this, records.slice(kept));
   }
 
   truncateAfter(index: number): void {
@@ -269,14 +307,16 @@ export class DiskModel {
   }
 
   /**
-   * Models a crash of the process or its host. A random prefix of the queued work reaches the disk, and the
-   * view and its indexes are rebuilt from the durable records.
+   * Models a crash of the process. A written group and a random prefix of the other queued work reach the
+   * disk, and the view and its indexes are rebuilt from the durable records.
    */
   crash(): void {
     const { random, faults } = this.parts;
     this.crashes += 1;
     this.isBusy = false;
-    const unfinished = this.queue;
+    const unfinished = this.queue.filter((task) => task !== this.syncing);
+    this.makeDurable(this.unsynced, this.unsynced.length);
+    this.syncing = null;
     this.queue = [];
     for (const task of unfinished) {
       if (!random.chance(faults.tornRate)) break;
@@ -426,6 +466,21 @@ export class DiskModel {
     this.isBusy = task !== undefined;
     if (task === undefined) return;
     const { crashes } = this;
+    if (!reportsWrite(task)) return this.sync(task);
+    this.parts.timeline.after(0, () => {
+      if (crashes !== this.crashes) return;
+      if (this.lacksSpaceFor(task)) {
+        this.refuse();
+        return crashes === this.crashes ? this.next() : undefined;
+      }
+      this.syncing = task;
+      this.sync(task);
+      task.onWritten?.();
+    });
+  }
+
+  private sync(task: Task): void {
+    const { crashes } = this;
     const { random, faults } = this.parts;
     // A large write is synced in several slices. The earlier syncs are only counted, and the task takes
     // effect with the last sync.
@@ -450,15 +505,19 @@ export class DiskModel {
       this.queue.shift();
       this.truncateDurable(task.after);
     } else if (random.chance(faults.brokenRate)) {
-      this.makeDurable(task.records, random.below(task.records.length + 1));
-      this.queue = [];
+      this.loseUnsynced(task, true);
       task.done({ fatal: true, what: 'input/output error' });
-    } else if (this.full || this.exceedsCapacity(task) || random.chance(faults.fullRate)) this.refuse();
+    } else if (task !== this.syncing && this.lacksSpaceFor(task)) this.refuse();
     else {
+      this.syncing = null;
       this.queue.shift();
       this.makeDurable(task.records, task.records.length);
       task.done({ checksum: this.checksum });
     }
+  }
+
+  private lacksSpaceFor(write: Write): boolean {
+    return this.full || this.exceedsCapacity(write) || this.parts.random.chance(this.parts.faults.fullRate);
   }
 
   private exceedsCapacity({ records, mayUseReserve }: Write): boolean {
@@ -502,4 +561,10 @@ export class DiskModel {
     this.checksums.length = after;
     for (const record of truncated) this.parts.watcher?.truncated(this, record);
   }
+}
+
+/** Returns whether the task's caller is told of the write before the sync, as by `LogStore.append`. */
+function reportsWrite(task: Task): task is Write {
+  if ('after' in task || task.onWritten === undefined) return false;
+  return slicesOf(task.records.reduce((sum, { bytes }) => sum + bytes.length, 0)).count === 1;
 }

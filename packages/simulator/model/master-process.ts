@@ -339,7 +339,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
               'checksum' in end ? { type: 'stored', generation, ...end } : { type: 'storeFailed', generation, ...end },
             ),
           );
-        return disk.write(effect.records, done, this.machine.view.mayUseReserve);
+        const onWritten = (): void => this.enter(() => this.dispatch({ type: 'written', generation }));
+        return disk.write(effect.records, done, this.machine.view.mayUseReserve, onWritten);
       }
       case 'saveHardState': {
         const { hardState } = effect;

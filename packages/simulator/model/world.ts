@@ -290,6 +290,7 @@ export class World {
     const watcher: DiskWatcher = {
       stored: (disk, record) => this.watcher?.stored(disk, record),
       truncated: (disk, record) => this.watcher?.truncated(disk, record),
+      lostUnsynced: (disk, records) => this.watcher?.lostUnsynced(disk, records),
       dropped: (disk, index) => this.watcher?.dropped(disk, index),
       savedHardState: (disk, hardState) => this.watcher?.savedHardState(disk, hardState),
     };

@@ -26,6 +26,9 @@ interface NemesisEvents {
   admitting(node: string): void;
 }
 
+/** The share of the kills during a sync that are power losses. */
+const POWER_LOSS_SHARE = 0.7;
+
 export class Nemesis {
   /** The number of acts so far, by name. */
   readonly counts: Record<string, number> = {};
@@ -180,12 +183,15 @@ export class Nemesis {
 
   /**
    * Kills the node. If that would lose an in-memory store that must be kept, only its connections are
-   * severed.
+   * severed. A kill during a sync may be a power loss, which takes the written group too.
    */
   kill(node: string): void {
     if (!this.world.processes.has(node)) return;
     if (this.profile.inMemory && !this.mayLose(node)) return this.world.broker.severNode(node);
-    this.note('kill', node);
+    const disk = this.world.diskOf(node);
+    const losesPower = disk.unsynced.length > 0 && this.random.chance(POWER_LOSS_SHARE);
+    this.note(losesPower ? 'power loss in a sync' : 'kill', node);
+    if (losesPower) disk.losePower();
     this.end(node);
   }
 

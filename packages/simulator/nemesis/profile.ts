@@ -23,7 +23,7 @@ const MEMORY_SCHEDULES = ['restarts', 'restarts after failover'] as const;
  * The schedules that run only when they are requested. No seed draws them, so that saved seeds keep their
  * runs.
  */
-const NAMED_SCHEDULES = [...MEMORY_SCHEDULES, 'bit rot', 'fallback lock'] as const;
+const NAMED_SCHEDULES = [...MEMORY_SCHEDULES, 'bit rot', 'fallback lock', 'unsynced'] as const;
 export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...NAMED_SCHEDULES] as const;
 export type Schedule = (typeof SCHEDULES)[number];
 
@@ -213,7 +213,8 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
 function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const drawn = drawTame(random, wish);
   if (wish.schedule === 'fallback lock') return onHostsWithStandby(withLastingDisks(drawn));
-  const tame = wish.schedule === 'bit rot' ? withLastingDisks(drawn) : drawn;
+  const lasting = wish.schedule === 'bit rot' ? withLastingDisks(drawn) : drawn;
+  const tame = wish.schedule === 'unsynced' ? { ...lasting, actions: [], inMemory: false } : lasting;
   if (MEMORY_SCHEDULES.some((each) => each === wish.schedule))
     return inMemoryWithStandby(tame, random.split('restarts'));
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);

@@ -10,8 +10,8 @@
  * - `figure 8`: Two masters take turns, each with a slow disk and a few followers (figure 8 of the Raft
  *   paper).
  *
- * `bit rot` and `fallback lock` are described below. The other schedules are in border-schedules.ts and
- * memory-schedules.ts.
+ * `bit rot` and `fallback lock` are described below. The other schedules are in border-schedules.ts,
+ * memory-schedules.ts and unsynced-schedule.ts.
  *
  * `nemesis.plan` runs a step after a delay in milliseconds. `when` runs a step once a condition holds or a
  * timeout has passed, so the step cannot rely on the condition. Neither runs its step after the cluster is
@@ -26,6 +26,7 @@ import { bootstraps, configurationChanges, lostMajority, splitVotes } from './bo
 import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
 import type { Schedule } from './profile';
+import { unsyncedGroups } from './unsynced-schedule';
 
 /** Starts a schedule. It acts on the timeline, at the latest until the nemesis heals the cluster. */
 export function follow(schedule: Schedule, nemesis: Nemesis): void {
@@ -54,6 +55,8 @@ export function follow(schedule: Schedule, nemesis: Nemesis): void {
       return bitRot(nemesis);
     case 'fallback lock':
       return fallbackLock(nemesis);
+    case 'unsynced':
+      return unsyncedGroups(nemesis);
     case 'restarts':
       return restarts(nemesis);
     case 'restarts after failover':

@@ -153,6 +153,11 @@ export type MasterEvent =
   /** The `ts` of the log's last entry. The driver reports it before the first append of each leadership. */
   | { readonly type: 'lastTimestamp'; readonly ts: string }
   /**
+   * The write of a group has succeeded, and its sync is running. `stored` or a fatal `storeFailed` follows.
+   * The store may leave this event out.
+   */
+  | { readonly type: 'written'; readonly generation: number }
+  /**
    * A group of records is durable. `checksum` is the store's running CRC-32 at the end of the group.
    * `generation` repeats that of the `store` effect, so that the log can ignore the result of an outdated
    * write.

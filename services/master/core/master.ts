@@ -118,6 +118,8 @@ export class MasterMachine {
         // The log is flushed in any phase, because clients may wait for the collected records even after the
         // leader has stepped down.
         return state.log.flush(step.out);
+      case 'written':
+        return raft.step({ type: 'written', records: state.log.groupUnderWay(event.generation) }, step);
       case 'stored':
         return this.stored(event, step);
       case 'storeFailed':

@@ -85,11 +85,13 @@ export class Raft implements RaftNode {
    * obstacle that needs an operator takes precedence over the phase's own condition.
    */
   waitingFor(now: number): string {
-    const { broker, membership } = this.state;
+    const { broker, membership, hasSpace, hasFailedCatchUp } = this.state;
     const contradictedBy = this.contradictedBy(now);
     if (broker.trouble !== null) return `the broker (${broker.trouble})`;
     if (contradictedBy !== null) return contradiction(contradictedBy);
     if (membership.isOutsider) return 'another node to lead: this node is not a member of the log';
+    if (!hasSpace && hasFailedCatchUp)
+      return 'free disk space, to store the records that another node holds and this one lacks';
     return this.phase.waitingFor(now);
   }
 
@@ -117,6 +119,7 @@ export class Raft implements RaftNode {
     this.checkTransition('candidate', 'leader', epochId);
     this.phase = new Leader(this, epochId);
     this.state.isNominated = false;
+    this.state.hasFailedCatchUp = false;
     this.state.counters.electionsWon += 1;
     this.phase.start(step);
   }

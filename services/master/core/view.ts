@@ -104,6 +104,16 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.state.log.durableSeq;
   }
 
+  /**
+   * The seq up to which any node may show this leader's log, or null unless this node leads. It is above
+   * `head` while a published group is being synced.
+   */
+  get logHead(): number | null {
+    const { leadership } = this;
+    if (leadership === null || this.phaseName !== 'leader') return null;
+    return this.outline.seqAt(leadership.publishableIndex);
+  }
+
   /** The seq of the log's last entry, durable or not, or 0 if there is none. */
   get lastSeq(): number {
     return this.outline.lastSeq;
@@ -255,7 +265,9 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
 
   /** The bytes of the records that are not yet durable, or not yet confirmed by the broker. */
   get inFlightBytes(): number {
-    return this.state.log.pendingBytes + (this.raft.leader?.publisher.window.retainedBytes ?? 0);
+    const retainedBytes = this.raft.leader?.publisher.window.retainedBytes ?? 0;
+    // The window ends with the group that is being synced, which must not count twice.
+    return this.state.log.pendingBytes + Math.max(0, retainedBytes - (this.leadership?.unsyncedBytes ?? 0));
   }
 
   /** Whether this promotable node cannot send, so that another node may be elected meanwhile. */
@@ -376,9 +388,12 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
       : `Waiting for a committed configuration in which ${nodes.map(nodeLabel).join(', ')} can vote.`;
   }
 
-  /** Returns the seq up to which the member is known to hold this log, or 0 if nothing is known yet. */
+  /**
+   * Returns the seq up to which the member is known to hold this log, or 0 if nothing is known yet. It is
+   * above `head` if the member has synced a group sooner than this node.
+   */
   ackedBy(node: string): number {
-    return Math.min(this.state.membership.table.tracker.appliedOf(node), this.head);
+    return Math.min(this.state.membership.table.tracker.appliedOf(node), this.logHead ?? this.head);
   }
 
   /**

@@ -8,20 +8,21 @@ import type { AppendAnswer, MasterEffect, MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
 
 export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
-  /** The seq of the last durable entry after the previous step. */
+  /** The seq of the last written entry after the previous step. */
   private head: number;
   /** The seq up to which each member held the log at its previous message. */
   private readonly acked = new Map<string, number>();
 
   constructor(
-    private readonly view: Pick<MasterView, 'head' | 'leadership' | 'ackedBy'>,
+    private readonly view: Pick<MasterView, 'head' | 'logHead' | 'leadership' | 'ackedBy'>,
     readonly log: ReplicationLog,
   ) {
     this.head = view.head;
   }
 
   observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
-    const { head, leadership } = this.view;
+    const { logHead, leadership } = this.view;
+    const head = logHead ?? this.view.head;
     // A candidate's head also advances, but through fetches and not through appends.
     if (head > this.head && leadership !== null)
       this.log.write('replication.appended', { first: this.head + 1, seq: head });

@@ -60,6 +60,11 @@ export class GroupCommit {
     return { generation: this.generation, records: this.storing };
   }
 
+  /** Returns the group that the store is writing, or an empty list if that generation has ended. */
+  underWay(generation: number): readonly LogRecord[] {
+    return (generation === this.generation ? this.storing : null) ?? [];
+  }
+
   /**
    * Marks the group that was being written as durable.
    * @returns the group's records, or an empty list if the write belongs to an older generation

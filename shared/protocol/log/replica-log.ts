@@ -367,6 +367,11 @@ export class ReplicaLog {
     out.push({ do: 'store', ...group });
   }
 
+  /** Returns the group that the store is writing, or an empty list if the log was truncated since. */
+  groupUnderWay(generation: number): readonly LogRecord[] {
+    return this.groups.underWay(generation);
+  }
+
   /**
    * Marks the group that was being written as durable.
    * @param generation the number from the write's `store` effect. Each truncation begins a new generation.
@@ -526,8 +531,10 @@ export class ReplicaLog {
   ): FetchEffect | null {
     const { to, sender, store } = asked;
     if (fetch.expects !== undefined && !this.meetsExpectation(fetch.expects, store)) return null;
-    const { node, from, lastEpoch: epoch, lastReign: reign, limit, withChecksum = false } = fetch;
+    const { node, from, lastEpoch: epoch, lastReign: reign, limit } = fetch;
     const prevIndex = from - 1;
+    // The asker may hold published records that are not durable here yet, and so have no checksum.
+    const withChecksum = fetch.withChecksum === true && prevIndex <= this.durableIndex;
     const parting = this.mutableOutline.partingPoint({ index: prevIndex, epoch, reign });
     if (parting !== null) return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting } };
     if (prevIndex < this.base) return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: this.base } };

@@ -281,8 +281,8 @@ export class DiskLogStore implements LogStore {
     });
   }
 
-  append(records: readonly LogRecord[], mayUseReserve = false): Promise<void> {
-    return this.appending.append(records, mayUseReserve);
+  append(records: readonly LogRecord[], mayUseReserve = false, onWritten?: () => void): Promise<void> {
+    return this.appending.append(records, mayUseReserve, onWritten);
   }
 
   async saveHardState(hardState: HardState): Promise<void> {

@@ -53,6 +53,7 @@ import { PLANTED_ROLE_BUGS } from './roles';
 import { PLANTED_SLOWNESS_BUGS } from './slowness';
 import { PLANTED_STREAM_BUGS } from './streams';
 import { PLANTED_TRIM_BUGS } from './trims';
+import { PLANTED_UNSYNCED_BUGS } from './unsynced';
 
 /** What is handed to the store is acked at once. */
 const acksBeforeStore = secondariesThat((step, { log, reporter }) => (now, event) => {
@@ -60,23 +61,6 @@ const acksBeforeStore = secondariesThat((step, { log, reporter }) => (now, event
   if (out.some((effect) => effect.do === 'store')) reporter.ack(log.outline.lastIndex, out);
   return out;
 });
-
-class PublishesBeforeStore extends MasterMachine {
-  private published = 0;
-
-  override step(now: number, event: MasterEvent): MasterEffect[] {
-    const out = super.step(now, event);
-    const { leadership } = this.view;
-    if (leadership === null) return out;
-    return out.flatMap((effect): MasterEffect[] => {
-      const [first] = effect.do === 'store' ? effect.records : [];
-      if (effect.do !== 'store' || first === undefined) return [effect];
-      this.published -= 1;
-      const publish = { id: this.published, records: effect.records };
-      return [effect, { do: 'publish', publish, header: leadership.header(first.index - 1) }];
-    });
-  }
-}
 
 /** A client whose master no longer leads is told that its entry is stored, whether it is or not. */
 class SaysStored extends MasterMachine {
@@ -149,11 +133,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: 'ack before store',
     seeds: 20,
     cores: acksBeforeStore,
-  },
-  {
-    name: 'publish before store',
-    seeds: 60,
-    cores: { ...REAL_CORES, master: (settings, start) => new PublishesBeforeStore(settings, start) },
   },
   {
     name: 'what may be lost is said to be stored',
@@ -251,4 +230,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_MEMORY_BUGS,
   ...PLANTED_LOCK_BUGS,
   ...PLANTED_REPAIR_BUGS,
+  ...PLANTED_UNSYNCED_BUGS,
 ];

@@ -71,6 +71,7 @@ export function withoutChecks(checker: LabChecker): Watcher {
     stepped: ignore,
     stored: ignore,
     truncated: ignore,
+    lostUnsynced: ignore,
     dropped: ignore,
     savedHardState: ignore,
     installing: ignore,

@@ -73,6 +73,7 @@ export class Journal {
 }
 
 const EVENTS: Partial<Record<Event['type'], string>> = {
+  written: 'has written its records, and begins to sync them',
   stored: 'syncs its disk',
   storeFailed: 'fails to write to its disk',
   hardStateSaved: 'has saved its epoch, vote and commit index',

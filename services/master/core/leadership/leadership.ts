@@ -1,7 +1,7 @@
 /**
  * Runs one *leadership*: the time for which this master leads in one epoch (Raft's term). It appends records,
  * advances the commit index from the members' acks, and passes records to the publisher once they are
- * durable. phases/leader.ts owns it. entry-writer.ts and control-writer.ts build the records, and
+ * written. phases/leader.ts owns it. entry-writer.ts and control-writer.ts build the records, and
  * waiting-clients.ts answers the clients.
  *
  *     opening ──its first records are committed──▶ open ──the master steps down or stops──▶ over (`end`)
@@ -9,6 +9,9 @@
  * Raft's commit rule applies (§5.4.2): a record is committed once a majority of the voters holds it, provided
  * that it is of this epoch. All earlier records are then committed too. The voters are those of the newest
  * configuration in the log, whether or not that configuration is committed (thesis §4.1).
+ *
+ * A group of entries is published while this node syncs it (thesis §10.2.1), so members can be ahead of the
+ * durable log. The commit index and every receipt still wait for this node's own sync.
  */
 
 import { InvariantError } from '#protocol/invariant';
@@ -100,6 +103,10 @@ export class Leadership {
    * lie inside an atomic append. It paces batches and announcements.
    */
   replicatedIndex = 0;
+  /** The bytes of the group that has gone to the publisher and is not durable yet, or 0 without one. */
+  unsyncedBytes = 0;
+  /** The last index of the latest group that went to the publisher before its sync had ended. */
+  private writtenIndex = 0;
   private isOpen = false;
   private readonly changes = new PendingChanges();
   private readonly awaited = new AwaitedRecords();
@@ -123,6 +130,11 @@ export class Leadership {
 
   get durableIndex(): number {
     return this.parts.log.durableIndex;
+  }
+
+  /** The index up to which records have gone to the publisher, so that members may hold them. */
+  get publishableIndex(): number {
+    return Math.max(this.writtenIndex, this.durableIndex);
   }
 
   /**
@@ -204,18 +216,48 @@ export class Leadership {
   }
 
   /**
-   * Handles records that have become durable. From now on they may be published, and count as this node's
-   * copy.
+   * Handles a group whose write has succeeded, and whose sync is running. A full disk has refused the group
+   * by now, and a failed sync stops the node. So this epoch will never put other records at these indexes.
    */
+  recordWritten(records: readonly LogRecord[]): void {
+    const last = records.at(-1);
+    if (last === undefined || !this.mayPublishUnsynced(records)) return;
+    this.writtenIndex = last.index;
+    this.unsyncedBytes = this.offer(records);
+  }
+
+  /**
+   * Returns whether the group may be published before it is durable, although a power loss could then leave
+   * the members with a longer log than this node.
+   *
+   * That is harmless only if this node will need their votes, and catch up with them. A sole voter would take
+   * the longer log as proof that its disk was rolled back (phases/candidate.ts), and with QUORUM_APPEND=false
+   * no votes are needed. A control record waits, because nodes act on it as soon as they hold it.
+   */
+  mayPublishUnsynced(records: readonly LogRecord[]): boolean {
+    const { index, members } = this.parts.log.outline.newestConfiguration();
+    const needsVotes = !this.start.withoutQuorum && index <= this.commitIndex && (members?.voters.length ?? 0) > 1;
+    return needsVotes && records.every(({ control }) => control === null);
+  }
+
+  /** Handles records that have become durable. From now on they count as this node's copy. */
   recordStored(records: readonly LogRecord[], out: MasterEffect[]): void {
-    // Without members, the records that wait to be published are dropped. If they were kept, a member that is
-    // added later would get them, followed by a gap.
-    if (this.members.length > 0) this.parts.window.add(records);
-    else this.parts.window.clear();
-    this.awaited.recordStored(this.parts.log.durableIndex);
+    if (this.writtenIndex < this.durableIndex) this.offer(records);
+    this.unsyncedBytes = 0;
     this.advance(out);
     // A client whose timeout has expired is answered only once its record is durable on this node.
     this.clients.answerExpired(out);
+  }
+
+  /** Passes records to the publisher, and returns their bytes. */
+  private offer(records: readonly LogRecord[]): number {
+    const { window } = this.parts;
+    this.awaited.recordPublishable(this.publishableIndex);
+    if (this.members.length > 0) return window.add(records);
+    // Without members, the records that wait to be published are dropped. If they were kept, a member that is
+    // added later would get them, followed by a gap.
+    window.clear();
+    return 0;
   }
 
   /** Returns the header for a batch that follows `prevIndex`. */
@@ -304,12 +346,12 @@ export class Leadership {
    * then does not hold it back for the next tick (awaited-records.ts).
    */
   awaitOthers(index: number): void {
-    this.awaited.add(index, this.parts.log.durableIndex);
+    this.awaited.add(index, this.publishableIndex);
   }
 
-  /** Returns whether somebody waits for the replication of a durable record after `index`. */
+  /** Returns whether somebody waits for the replication of a publishable record after `index`. */
   needsOthersAfter(index: number): boolean {
-    return this.awaited.lastDurable > index;
+    return this.awaited.lastPublishable > index;
   }
 
   /** Keeps the request until a configuration with the change is committed. */

@@ -1,5 +1,5 @@
 /**
- * Keeps durable records in order until the broker has confirmed them, and groups them into batches.
+ * Keeps written records in order until the broker has confirmed them, and groups them into batches.
  * publisher.ts decides when to take a batch. The number and the bytes of the unconfirmed batches are limited.
  * Records beyond those limits wait here, and count towards MAX_IN_FLIGHT_BYTES.
  *
@@ -52,11 +52,12 @@ export class PublishWindow {
     return this.retainedBytes - this.sentBytes;
   }
 
-  add(records: readonly LogRecord[]): void {
-    for (const record of records) {
-      this.records.push(record);
-      this.retainedBytes += record.bytes.length;
-    }
+  /** Adds records, and returns their bytes. */
+  add(records: readonly LogRecord[]): number {
+    const bytes = bytesOf(records);
+    for (const record of records) this.records.push(record);
+    this.retainedBytes += bytes;
+    return bytes;
   }
 
   /**

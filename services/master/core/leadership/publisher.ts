@@ -1,5 +1,5 @@
 /**
- * Decides when the leader publishes its durable records to the members' queues, which it can do only while it
+ * Decides when the leader publishes its written records to the members' queues, which it can do only while it
  * has the lock. A batch costs the broker and each secondary hardly more than a single record, so the
  * publisher lets records accumulate in three cases:
  *
@@ -30,7 +30,7 @@ import { PublishWindow } from './publish-window';
 const REPUBLISH: RetryPolicy = { delayMsMin: 50, delayMsMax: 2_000 };
 
 /**
- * While at most this many durable records lack a majority, a batch need not wait for the previous one.
+ * While at most this many publishable records lack a majority, a batch need not wait for the previous one.
  * Waiting would save little work.
  */
 const WINDOW_RECORDS = 6;
@@ -87,7 +87,7 @@ export class Publisher {
   publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { linger } = leadership.clients;
     const isLingering =
-      linger.shouldWait(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
+      linger.shouldWait(now, leadership.publishableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
     if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(leadership.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
     if (this.previous !== null && (isLingering || !this.isDueAfter(this.previous, leadership))) return;
@@ -151,8 +151,8 @@ export class Publisher {
 
   /** Returns whether the next batch may follow the given previous batch now. */
   private isDueAfter({ lastIndex, ticks }: PublishedBatch, leadership: Leadership): boolean {
-    const { durableIndex, replicatedIndex } = leadership;
-    const awaitsMajority = lastIndex > replicatedIndex && durableIndex - replicatedIndex > WINDOW_RECORDS;
+    const { publishableIndex, replicatedIndex } = leadership;
+    const awaitsMajority = lastIndex > replicatedIndex && publishableIndex - replicatedIndex > WINDOW_RECORDS;
     if (awaitsMajority) return ticks >= DELAY_TICKS;
     return ticks > 0 || this.window.waitingBytes >= this.unawaitedBytesMax || leadership.needsOthersAfter(lastIndex);
   }

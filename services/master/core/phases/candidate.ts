@@ -252,6 +252,7 @@ export class Candidate implements Phase {
   /** Gives up the campaign, because the store has failed to write the fetched records. */
   private abandon(step: Step): void {
     const { hasSpace, force } = this.raft.state;
+    this.raft.state.hasFailedCatchUp = true;
     this.raft.becomeStandby(step);
     // With a full disk, another campaign would fail too. Releasing the lock lets a node that has the records
     // be elected.

@@ -7,6 +7,7 @@
  * its epoch are committed (with QUORUM_APPEND=false, once they are durable), and accepts no appends before.
  */
 import { branchesBetween } from '#protocol/identity';
+import { InvariantError } from '#protocol/invariant';
 import type { LogRecord } from '#protocol/record';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
 import type { EventOf, Step } from '../events';
@@ -76,6 +77,8 @@ export class Leader implements Phase {
   step(event: PhaseEvent, step: Step): void {
     const { state, leadership, publisher } = this;
     switch (event.type) {
+      case 'written':
+        return leadership.recordWritten(event.records);
       case 'stored':
         return this.recordStored(event.records, step);
       case 'storeFailed':
@@ -310,7 +313,10 @@ export class Leader implements Phase {
   /** Refuses the appends and trims whose records were dropped after a failed write. */
   private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {
     const { membership } = this.state;
-    const { clients, trims, durableIndex } = this.leadership;
+    const { clients, trims, durableIndex, publishableIndex } = this.leadership;
+    // The next record would take the index of a dropped one, which the members may hold in the same epoch.
+    if (publishableIndex > durableIndex)
+      throw new InvariantError('a leader drops no published record', { publishableIndex, durableIndex });
     const why = `could not be stored: ${what}.`;
     // The dropped records may include a configuration. The number of nodes that each client's write concern
     // needs is therefore computed again.

@@ -26,7 +26,8 @@ export type PhaseEvent =
   | EventOf<'up' | 'down' | 'locked' | 'lockConfirmed' | 'declared' | 'confirmed' | 'nacked' | 'unconfirmed'>
   | EventOf<'hardStateSaved' | 'storeFailed' | 'giveUp' | 'busy' | 'force' | 'shutdown'>
   | LeaderRequest
-  | { readonly type: 'stored'; readonly records: readonly LogRecord[] }
+  /** A group of records is in the store's file (`written`), or durable (`stored`). */
+  | { readonly type: 'written' | 'stored'; readonly records: readonly LogRecord[] }
   /** The first retained seq has moved. */
   | { readonly type: 'trimmed' }
   /** This node can send again. */

@@ -36,14 +36,15 @@ export class Appending {
   /**
    * Appends the records, and resolves when they are durable.
    * @param mayUseReserve whether the entries may use the free space that the store otherwise keeps in reserve
+   * @param onWritten as in `LogStore.append`
    */
-  async append(records: readonly LogRecord[], mayUseReserve = false): Promise<void> {
+  async append(records: readonly LogRecord[], mayUseReserve = false, onWritten?: () => void): Promise<void> {
     this.changes.checkWritable();
     // This adds the records to the outline, and throws if one of them does not follow its predecessor.
     const kinds = takeRecords(this.parts.outline, records);
     this.parts.cache.add(records);
     const indexed = this.backlog.add(records, kinds);
-    return this.parts.writer.append(records, kinds, { indexed, mayUseReserve });
+    return this.parts.writer.append(records, kinds, { indexed, mayUseReserve, onWritten });
   }
 
   async truncateAfter(index: number): Promise<void> {

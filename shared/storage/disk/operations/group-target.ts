@@ -44,8 +44,8 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       indexes.checkBacklog();
       space.take(bytes, mayUseReserve);
     },
-    async appendGroup(group, isControl) {
-      const append = () => aroundUnreadable(parts, () => log.appendGroup(group));
+    async appendGroup(group, isControl, onWritten) {
+      const append = () => aroundUnreadable(parts, () => log.appendGroup(group, onWritten));
       try {
         // A group with only control records, such as a trim, must be written even on a full disk. `spend`
         // frees ballast and retries if the write finds no space.

@@ -142,8 +142,9 @@ export class SegmentedLog {
   /**
    * Resolves when the group is durable. Rejects with a `StorageError`; after `full` the log is
    * unchanged.
+   * @param onWritten as in `LogStore.append`
    */
-  async appendGroup(group: EncodedGroup): Promise<void> {
+  async appendGroup(group: EncodedGroup, onWritten: () => void): Promise<void> {
     const { segment, file } = await this.writable();
     // A large group is written and synced in slices, so that a slow disk shows progress.
     const { count, sliceBytes } = slicesOf(group.bytes.length);
@@ -154,7 +155,10 @@ export class SegmentedLog {
         throw await this.undoWrite(file, segment, cause);
       }
       const syncedFrom = performance.now();
-      await this.fatalIfFails('the log could not be synced', () => file.sync());
+      const synced = this.fatalIfFails('the log could not be synced', () => file.sync());
+      // The sync has begun, so the disk works while the caller does.
+      if (count === 1) onWritten();
+      await synced;
       this.syncs.observe((performance.now() - syncedFrom) / 1000);
     }
     segment.take(group);

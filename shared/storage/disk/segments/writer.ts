@@ -29,8 +29,11 @@ export interface GroupTarget {
    * `DiskSpace.take`.
    */
   takeSpace(bytes: number, mayUseReserve: boolean): void;
-  /** @param isControl the group has only control records */
-  appendGroup(group: EncodedGroup, isControl: boolean): Promise<void>;
+  /**
+   * @param isControl the group has only control records
+   * @param onWritten as in `LogStore.append`
+   */
+  appendGroup(group: EncodedGroup, isControl: boolean, onWritten: () => void): Promise<void>;
   truncateAfter(index: number): Promise<void>;
 }
 
@@ -44,6 +47,8 @@ interface AppendParams {
   readonly indexed: Promise<void> | null;
   /** The entries may use the free space that the store otherwise keeps in reserve (io/disk-space.ts). */
   readonly mayUseReserve: boolean;
+  /** As in `LogStore.append`. */
+  readonly onWritten?: (() => void) | undefined;
 }
 
 interface Append extends KindedRecords, AppendParams, Waiter {
@@ -179,7 +184,10 @@ export class GroupWriter {
       // skips `takeSpace`.
       const isControl = !group.some(hasEntry);
       if (encoded !== null && !isControl) this.target.takeSpace(encoded.bytes.length, mayUseReserve);
-      if (encoded !== null) await this.target.appendGroup(encoded, isControl);
+      const onWritten = (): void => {
+        for (const append of group) append.onWritten?.();
+      };
+      if (encoded !== null) await this.target.appendGroup(encoded, isControl, onWritten);
     } catch (cause) {
       this.refuse(group, cause);
       return;

@@ -1,9 +1,9 @@
 /** Each running invariant stops a core that breaks it, and names the numbers. */
 import { Campaign } from '#master/core/election/campaign';
 import { InvariantError } from '#protocol/invariant';
-import { LeadershipHarness, SELF, SETTINGS } from '../../services/master/core/leadership-harness';
-import { LOG, ViewHarness } from '../../services/master/core/view-harness';
-import { batch, LENGTH, PartsHarness, SENDER } from '../../services/secondary/core/parts-harness';
+import { LeadershipHarness, SELF, SETTINGS } from '#tests/unit/services/master/core/leadership-harness';
+import { LOG, ViewHarness } from '#tests/unit/services/master/core/view-harness';
+import { batch, LENGTH, PartsHarness, SENDER } from '#tests/unit/services/secondary/core/parts-harness';
 
 const step = () => ({ now: 0, out: [] });
 

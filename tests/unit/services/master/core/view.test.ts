@@ -21,7 +21,7 @@ describe('an append', () => {
     ['overloaded', 'bytes are in flight', (master) => void append(master, 'x'.repeat(SETTINGS.inFlightBytesMax))],
     ['no-quorum', '1 is alive', ({ state }) => state.membership.table.tick(LISTENED, [])],
     ['overloaded', 'alarm', ({ state }) => state.broker.setBlocked(true)],
-    ['recovering', 'Waiting for', (master) => void master.requestVotes()],
+    ['recovering', 'Waiting for', (master) => void master.raft.becomeStandby({ now: 0, out: [] })],
     ['another-log', 's1 (log r9/r10, up to 8)', (master) => void master.meet('s1')],
     ['standby', 'other is the current master', ({ state }) => lockOut(state)],
     [
