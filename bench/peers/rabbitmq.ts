@@ -1,19 +1,16 @@
 /** RabbitMQ by itself: a stream and a quorum queue on three brokers, with publisher confirms. */
 import { randomUUID } from 'node:crypto';
 import { connect } from 'amqplib';
-import type { OwnBroker } from '#launcher/broker/own-broker';
-import { freePorts } from '#launcher/broker/ports';
-import { tryPrivateNode } from '#launcher/broker/private-node';
 import { EVENT } from '../load/events';
+import { startBrokerCluster } from './broker-cluster';
 import type { AppendClient, RunningSystem, System } from './peer';
-import { NotInstalled, type PeerSandbox } from './peer-sandbox';
 
 const BODY = Buffer.from(EVENT);
 
 export const rabbitmq: System = {
   title: 'RabbitMQ',
   async start(sandbox): Promise<RunningSystem> {
-    const broker = await startCluster(sandbox);
+    const [broker] = await startBrokerCluster(sandbox);
     const { amqpUrl } = broker;
     return {
       version: /[0-9][0-9.]+/.exec(broker.describe())?.[0] ?? 'unknown',
@@ -26,23 +23,6 @@ export const rabbitmq: System = {
     };
   },
 };
-
-/** Resolves with the first broker, which the others join. */
-async function startCluster(sandbox: PeerSandbox): Promise<OwnBroker> {
-  const [epmd = 0] = await freePorts([undefined]);
-  const cookie = randomUUID();
-  const start = async (...others: readonly OwnBroker[]): Promise<OwnBroker> => {
-    const cluster = { cookie, epmd, peers: others.map(({ name }) => name) };
-    const name = `bench-peer-${others.length + 1}`;
-    const broker = await tryPrivateNode({ name, cluster, env: process.env, log: () => undefined });
-    if (typeof broker === 'string') throw new NotInstalled(broker);
-    sandbox.onStop(() => broker.stop());
-    return broker;
-  };
-  const first = await start();
-  await start(first, await start(first));
-  return first;
-}
 
 /** Declares a queue named after its type. Resolves with a function that opens a publisher to it. */
 async function declare(url: string, type: 'stream' | 'quorum'): Promise<() => Promise<AppendClient>> {
