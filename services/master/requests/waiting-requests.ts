@@ -33,9 +33,12 @@ export interface Wait {
   readonly count: number;
 }
 
+type Tell = (answer: AppendAnswer, count: number) => void;
+
 interface WaitingRequest extends MeasuredAppends {
   count: number;
-  readonly tell: (answer: AppendAnswer, count: number) => void;
+  /** It is null once the request is answered. */
+  tell: Tell | null;
   readonly timer: NodeJS.Timeout | undefined;
 }
 
@@ -51,7 +54,7 @@ export class WaitingRequests {
    * Registers a request, and starts its timeout. `tell` is called once, with the answer.
    * @returns an object whose `count` reflects later calls of `shorten`
    */
-  add(request: number, { writeConcern, timeoutMs, count }: Wait, tell: WaitingRequest['tell']): Pick<Wait, 'count'> {
+  add(request: number, { writeConcern, timeoutMs, count }: Wait, tell: Tell): Pick<Wait, 'count'> {
     // A Node timer with a delay above `WAIT_MS_MAX` would fire at once, so such a timeout gets no timer.
     const timer =
       timeoutMs === null || timeoutMs > WAIT_MS_MAX
@@ -91,7 +94,11 @@ export class WaitingRequests {
     clearTimeout(waiting.timer);
     if (waiting.count > 0 && answer === GONE) this.meter.left(waiting);
     else if (waiting.count > 0) this.meter.ended(waiting, answer);
-    waiting.tell(answer, waiting.count);
+    // A table that the map has outgrown still refers to its entries, until a full garbage collection. Through
+    // `tell`, it would keep every HTTP request alive for that long.
+    const { tell } = waiting;
+    waiting.tell = null;
+    tell?.(answer, waiting.count);
   }
 
   /** Ends the wait of a request whose client has disconnected. */
