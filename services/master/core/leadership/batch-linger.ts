@@ -36,7 +36,7 @@ export class BatchLinger {
   private awaited = 0;
   private lastClient: ClientKey | null = null;
   /**
-   * The index of the last append that the batch waited for. The wait continues until that append is durable.
+   * The index of the last append that the batch waited for. The wait continues until it may be published.
    */
   private lastAwaitedIndex = 0;
   private waitMs = 0;
@@ -65,8 +65,8 @@ export class BatchLinger {
    * Returns whether the next batch should wait. It must be called in every step, because the first call after
    * the clients were answered starts the wait.
    */
-  shouldWait(now: number, durableIndex: number, out: MasterEffect[]): boolean {
-    const hasAwaitedAppends = this.arrived >= this.awaited && this.lastAwaitedIndex <= durableIndex;
+  shouldWait(now: number, publishableIndex: number, out: MasterEffect[]): boolean {
+    const hasAwaitedAppends = this.arrived >= this.awaited && this.lastAwaitedIndex <= publishableIndex;
     if (hasAwaitedAppends) return false;
     if (this.until === null) {
       this.until = now + this.waitMs;

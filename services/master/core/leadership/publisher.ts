@@ -1,7 +1,7 @@
 /**
  * Decides when the leader publishes its written records to the members' queues, which it can do only while it
  * has the lock. A batch costs the broker and each secondary hardly more than a single record, so the
- * publisher lets records accumulate in three cases:
+ * publisher lets records accumulate, up to `ACCUMULATED_BYTES_MAX`, in three cases:
  *
  * - A majority has yet to ack the previous batch, and is more than `WINDOW_RECORDS` records behind. This wait
  *   lasts for at most `DELAY_TICKS`.
@@ -43,11 +43,11 @@ const WINDOW_RECORDS = 6;
 const DELAY_TICKS = 2;
 
 /**
- * Once this many bytes are waiting, they are published before the tick, even if nobody waits for their
- * replication. The threshold is capped at a quarter of MAX_IN_FLIGHT_BYTES, so that a waiting batch does not
+ * Once this many bytes are waiting, they are published at once, because a larger batch would save little.
+ * The threshold is capped at a quarter of MAX_IN_FLIGHT_BYTES, so that a waiting batch does not
  * cause appends to be refused.
  */
-const UNAWAITED_BYTES_MAX = 256 * 1024;
+const ACCUMULATED_BYTES_MAX = 256 * 1024;
 
 interface PublishedBatch {
   readonly lastIndex: number;
@@ -68,7 +68,7 @@ export class Publisher {
   /** The number of consecutive batches whose publish has failed. */
   private failures = 0;
 
-  private readonly unawaitedBytesMax: number;
+  private readonly accumulatedBytesMax: number;
   /** If the window holds more bytes than this, its committed records are dropped. */
   private readonly retainedBytesMax: number;
 
@@ -79,18 +79,18 @@ export class Publisher {
     { inFlightBytesMax }: Pick<MasterCoreSettings, 'inFlightBytesMax'>,
   ) {
     this.window = new PublishWindow(broker.batchIds);
-    this.unawaitedBytesMax = Math.min(UNAWAITED_BYTES_MAX, inFlightBytesMax / 4);
+    this.accumulatedBytesMax = Math.min(ACCUMULATED_BYTES_MAX, inFlightBytesMax / 4);
     this.retainedBytesMax = inFlightBytesMax / 2;
   }
 
   /** Publishes the next batch if it is due. The leader calls this at the end of each step. */
   publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { linger } = leadership.clients;
-    const isLingering =
-      linger.shouldWait(now, leadership.publishableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
+    const isLingering = linger.shouldWait(now, leadership.publishableIndex, out);
     if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(leadership.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
-    if (this.previous !== null && (isLingering || !this.isDueAfter(this.previous, leadership))) return;
+    const mayWait = this.previous !== null && (isLingering || !isDueAfter(this.previous, leadership));
+    if (mayWait && this.window.waitingBytes < this.accumulatedBytesMax) return;
     const batch = this.window.take(this.limit.bytesMax);
     const first = batch?.records[0];
     const last = batch?.records.at(-1);
@@ -148,12 +148,11 @@ export class Publisher {
     this.previous = null;
     this.window.restart();
   }
+}
 
-  /** Returns whether the next batch may follow the given previous batch now. */
-  private isDueAfter({ lastIndex, ticks }: PublishedBatch, leadership: Leadership): boolean {
-    const { publishableIndex, replicatedIndex } = leadership;
-    const awaitsMajority = lastIndex > replicatedIndex && publishableIndex - replicatedIndex > WINDOW_RECORDS;
-    if (awaitsMajority) return ticks >= DELAY_TICKS;
-    return ticks > 0 || this.window.waitingBytes >= this.unawaitedBytesMax || leadership.needsOthersAfter(lastIndex);
-  }
+/** Returns whether a small batch may follow the given previous batch now. */
+function isDueAfter({ lastIndex, ticks }: PublishedBatch, leadership: Leadership): boolean {
+  const { publishableIndex, replicatedIndex } = leadership;
+  const awaitsMajority = lastIndex > replicatedIndex && publishableIndex - replicatedIndex > WINDOW_RECORDS;
+  return awaitsMajority ? ticks >= DELAY_TICKS : ticks > 0 || leadership.needsOthersAfter(lastIndex);
 }

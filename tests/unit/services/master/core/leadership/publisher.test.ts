@@ -21,7 +21,7 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX,
   const source = new RecordSource();
   const leadership = {
     clients: { linger: new BatchLinger() },
-    durableIndex: 0,
+    publishableIndex: 0,
     replicatedIndex: 0,
     header: () => ({}),
     needsOthersAfter: () => isAwaited,
@@ -37,7 +37,7 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX,
   };
   const add = (count: number): number[][] => {
     publisher.window.add(source.entries(count));
-    Object.assign(leadership, { durableIndex: source.index + backlog });
+    Object.assign(leadership, { publishableIndex: source.index + backlog });
     return publish();
   };
   return { broker, publisher, counters, leadership, sent, publish, add };
@@ -112,6 +112,14 @@ test('they go out before the tick when they are many, or a good part of what may
   for (; publisher.window.waitingBytes < 256 * 1024 - 1_000; last += 1) expect(add(1)).toEqual([]);
   expect(add(100).flat().at(-1)).toBe(last + 100);
   expect(publish()).toEqual([]);
+});
+
+test('a large batch does not wait for a majority to have the previous one', () => {
+  const { publisher, add } = publisherUp();
+  add(1);
+  let last = 1;
+  for (; publisher.window.waitingBytes < 256 * 1024 - 1_000; last += 1) expect(add(1)).toEqual([]);
+  expect(add(100).flat().at(-1)).toBe(last + 100);
 });
 
 test('what waits goes out at once when the master stops', () => {
