@@ -15,6 +15,8 @@ export interface Options {
   readonly peers: readonly PeerName[];
   /** Beside the peers, also read from a log with ten times the streams. */
   readonly hasLargeLog: boolean;
+  /** Beside the peers, also measure our cluster on three brokers, with each type of queue. */
+  readonly hasThreeBrokers: boolean;
   /** Added to every sync of every system in a comparison; 0: nothing. */
   readonly syncDelayMs: number;
   /** Measurements on three hosts to make instead of the rows; empty: none. */
@@ -64,6 +66,7 @@ export const PROGRAM = defineProgram({
     ),
     '--peers': option('a,b', `compare our cluster with these: ${PEER_NAMES.join(',')}`, wordsField(PEER_NAMES)),
     '--large-log': flag('with --peers: also measure the row read in a log ten times as large'),
+    '--three-brokers': flag('with --peers: also measure promotable nodes on a RabbitMQ cluster'),
     '--sync-delay': option('MS', 'with --peers postgres: add this to every sync; needs Linux and cc', positiveField(0)),
     '--hosts': option('a,b', `no rows, but outages on three hosts: ${HOST_GROUPS.join(',')}`, wordsField(HOST_GROUPS)),
     '--repeat': option(
@@ -115,6 +118,7 @@ export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Optio
     rows: values['--rows'] ? values['--rows'].split(',').filter((row) => row !== '') : published,
     peers: values['--peers'],
     hasLargeLog: values['--large-log'],
+    hasThreeBrokers: values['--three-brokers'],
     syncDelayMs: values['--sync-delay'],
     hosts: values['--hosts'],
     repeat: values['--repeat'],

@@ -15,7 +15,7 @@ import { etcd } from './etcd';
 import { syncOnce, untilQuiet } from './machine';
 import { nats } from './nats';
 import { installOfficialClients } from './official/install';
-import { ownSystem } from './own';
+import { ownSystem, systemsOnThreeBrokers } from './own';
 import {
   type Access,
   APPEND_LOADS,
@@ -27,6 +27,7 @@ import {
   type PeerName,
   type PeersRun,
   type System,
+  VARIANTS,
 } from './peer';
 import { NotInstalled } from './peer-sandbox';
 import { postgres } from './postgres';
@@ -75,7 +76,10 @@ export class PeerComparison {
     const large = options.hasLargeLog ? [new Contender(ownSystem(options, LARGE_LOG), streams * 10, say)] : [];
     const { otherDist: dist } = options;
     const other = dist === null ? [] : [new Contender(ownSystem({ ...options, dist }, OTHER_BUILD), streams, say)];
-    this.ours = [new Contender(ownSystem(options), streams, say), ...large, ...other];
+    const clustered = (options.hasThreeBrokers ? systemsOnThreeBrokers(options) : []).map(
+      (system) => new Contender(system, streams, say),
+    );
+    this.ours = [new Contender(ownSystem(options), streams, say), ...large, ...other, ...clustered];
     this.contenders = [...this.ours, ...options.peers.map((name) => new Contender(PEERS[name], streams, say))];
   }
 
@@ -147,7 +151,7 @@ export class PeerComparison {
 
   private async follow(): Promise<void> {
     this.say('a reader that follows the log …');
-    for (const contender of this.contenders.filter(({ system }) => ![LARGE_LOG, OTHER_BUILD].includes(system.title)))
+    for (const contender of this.contenders.filter(({ system }) => !VARIANTS.includes(system.title)))
       for (const side of contender.sides)
         await this.attempt(contender, () => contender.follow(side, this.options.seconds));
   }

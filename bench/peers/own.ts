@@ -5,11 +5,13 @@ import { randomUUID } from 'node:crypto';
 import { basename } from 'node:path';
 import { CommandHandler } from '@event-driven-io/emmett';
 import type { RlogClient } from '#client/index';
-import { provideBroker } from '#launcher/broker/provide';
+import { type ProvidedBroker, provideBroker } from '#launcher/broker/provide';
 import { BenchCluster } from '../cluster';
 import { EVENT } from '../load/events';
 import { libraryClient, libraryEventStore } from '../load/library';
 import type { Options } from '../options';
+import { ALL_PROMOTABLE } from '../rows/failover';
+import { startBrokerCluster } from './broker-cluster';
 import { commandsOf } from './official/emmett';
 import { extendOverHttp, openOfficialHttp, UNDICI_VERSION } from './official/undici';
 import {
@@ -17,29 +19,70 @@ import {
   type FollowClient,
   HTTP,
   LIBRARY,
+  ON_THREE_BROKERS,
   type RunningSystem,
   type StreamClient,
   type System,
 } from './peer';
+import type { PeerSandbox } from './peer-sandbox';
 import { profilerEnvironment } from './profiles';
 
-export function ownSystem(
-  { dist, way, profile }: Pick<Options, 'dist' | 'way' | 'profile'>,
-  title: string = 'replicated-log',
+/** The brokers of a cluster, which the nodes use in turn, and the nodes' settings. */
+interface SetUp {
+  readonly brokers: readonly [Broker, ...Broker[]];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+type Broker = Pick<ProvidedBroker, 'amqpUrl' | 'describe'>;
+type OwnOptions = Pick<Options, 'dist' | 'way' | 'profile'>;
+
+export function ownSystem(options: OwnOptions, title: string = 'replicated-log'): System {
+  return systemOf(options, title, async (sandbox) => {
+    const ways = options.way === null ? undefined : [options.way];
+    const { signal } = sandbox;
+    const broker = await provideBroker({ name: nameOf(sandbox), env: process.env, log: () => undefined, ways, signal });
+    sandbox.onStop(() => broker.stop());
+    return { brokers: [broker] };
+  });
+}
+
+/**
+ * Returns the set-up that survives a lost host, once for each type of queue: promotable nodes, each at a
+ * broker of its own. The two clusters share the brokers, which the first of them starts and stops.
+ */
+export function systemsOnThreeBrokers(options: OwnOptions): System[] {
+  let brokers: Promise<SetUp['brokers']> | undefined;
+  return Object.entries(ON_THREE_BROKERS).map(([QUEUE_TYPE, title]) =>
+    systemOf(options, title, async (sandbox) => {
+      brokers ??= startBrokerCluster(sandbox);
+      return { brokers: await brokers, env: { ...ALL_PROMOTABLE, QUEUE_TYPE } };
+    }),
+  );
+}
+
+function nameOf({ directory }: PeerSandbox): string {
+  return basename(directory).toLowerCase();
+}
+
+function systemOf(
+  { dist, profile }: OwnOptions,
+  title: string,
+  setUp: (sandbox: PeerSandbox) => Promise<SetUp>,
 ): System {
   return {
     title,
     async start(sandbox): Promise<RunningSystem> {
-      const { signal } = sandbox;
-      const ways = way === null ? undefined : [way];
-      const name = basename(sandbox.directory).toLowerCase();
-      const broker = await provideBroker({ name, env: process.env, log: () => undefined, ways, signal });
-      sandbox.onStop(() => broker.stop());
-      const { amqpUrl } = broker;
+      const { brokers, env: settings } = await setUp(sandbox);
+      const [broker] = brokers;
+      const urls = { amqpUrl: broker.amqpUrl, amqpUrls: brokers.map(({ amqpUrl }) => amqpUrl) };
       const directory = sandbox.folder('cluster');
       const { LD_PRELOAD } = process.env;
-      const env = { ...(LD_PRELOAD && { LD_PRELOAD }), ...(profile !== null && profilerEnvironment(profile)) };
-      const cluster = new BenchCluster({ amqpUrl, dist, directory, logName: name, secondaries: 2, env });
+      const env = {
+        ...settings,
+        ...(LD_PRELOAD && { LD_PRELOAD }),
+        ...(profile !== null && profilerEnvironment(profile)),
+      };
+      const cluster = new BenchCluster({ ...urls, dist, directory, logName: nameOf(sandbox), secondaries: 2, env });
       sandbox.onStop(() => cluster.stop());
       await cluster.start();
       const { url } = cluster.master;

@@ -22,6 +22,15 @@ export const LARGE_LOG = 'replicated-log, ten times the streams';
 /** The title of a cluster of the build in `--other-dist`. */
 export const OTHER_BUILD = 'the other build';
 
+/** The titles of our clusters on three brokers (`--three-brokers`), by the type of their queues. */
+export const ON_THREE_BROKERS = {
+  quorum: 'three brokers, quorum queues',
+  classic: 'three brokers, classic queues',
+} as const;
+
+/** The titles of our further clusters, which are compared with our usual one and not with the peers. */
+export const VARIANTS: readonly string[] = [LARGE_LOG, OTHER_BUILD, ...Object.values(ON_THREE_BROKERS)];
+
 export interface Load {
   readonly title: string;
   readonly operation: 'read' | 'update' | 'command' | 'append';

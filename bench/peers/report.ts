@@ -6,14 +6,16 @@
 import { notesOf, shown, tableLines, tableOf } from '../report/report';
 import type { RowResult } from '../row';
 import {
+  type AccessResult,
   APPEND_LOADS,
   LARGE_LOG,
   LOADS,
   type LoadName,
+  ON_THREE_BROKERS,
   ORDERED,
-  OTHER_BUILD,
   type PeersRun,
   type SystemResult,
+  VARIANTS,
 } from './peer';
 import {
   BASELINE,
@@ -22,6 +24,7 @@ import {
   figureOf,
   medianOf,
   orderedRatiosOf,
+  PEER_ROWS,
   type PeerRow,
   pairedRounds,
   ratiosOf,
@@ -38,13 +41,20 @@ export function peersParts(run: PeersRun): string[] {
   const ratios = [ratiosOf, orderedRatiosOf, buildRatiosOf].flatMap((each) => each(run.systems));
   const rows = [...ratios, ...memoryRows(run)];
   const compared = rows.length === 0 ? [] : [tableOf(rows), BATCHING_NOTE, notesOf(ratios)];
-  return [peersFacts(run), ...compared, ...followedTables(run), peersTable(run), peersNotes(run)];
+  return [
+    peersFacts(run),
+    ...compared,
+    ...threeBrokersTables(run),
+    ...followedTables(run),
+    peersTable(run),
+    peersNotes(run),
+  ];
 }
 
 function memoryRows({ systems }: PeersRun): RowResult[] {
   return systems.flatMap(({ title: system, peakRssMiB = {} }) =>
     Object.entries(peakRssMiB).map(([node, value]) => {
-      const title = `peak RSS of ${node}${system === LARGE_LOG ? ', large log' : system === OTHER_BUILD ? ', other build' : ''}`;
+      const title = `peak RSS of ${node}${VARIANTS.includes(system) ? `, ${system}` : ''}`;
       return { id: title, title, value, unit: 'MiB', lessIsBetter: true, floor: RSS_MIB_MAX, goal: RSS_MIB_MAX };
     }),
   );
@@ -73,23 +83,42 @@ interface Comparison {
   readonly baselines: readonly { readonly figure: string; readonly speed: string }[];
 }
 
+function comparisonOf({ systems }: PeersRun, row: PeerRow): Comparison {
+  const figure = figureOf(row);
+  const ours = accessFor(row, systems[0]);
+  const accesses = systems.find(({ title }) => title === BASELINE)?.accesses ?? [];
+  const baselines = [accesses[0], accesses.find(({ name }) => name === ORDERED)].map((theirs) => {
+    const speed = speedCell(row, ours, theirs);
+    return { figure: speed === '' ? '' : shown(medianOf(theirs, figure)), speed };
+  });
+  return { own: `${shown(medianOf(ours, figure))} ${unitOf(row).unit}`, baselines };
+}
+
+function accessFor({ access }: PeerRow, system: SystemResult | undefined): AccessResult | undefined {
+  return system?.accesses.find(({ name }) => name === access);
+}
+
 /**
  * A speed is the ratio of the medians, followed by its range over the rounds. Above 1 is better than the
- * baseline, for times as for rates.
+ * baseline, for times as for rates. The cell is empty unless both sides were measured.
  */
-function comparisonOf({ systems }: PeersRun, row: PeerRow): Comparison {
-  const [figure, { unit, lessIsBetter }] = [figureOf(row), unitOf(row)];
-  const ours = systems[0]?.accesses.find(({ name }) => name === row.access);
-  const accesses = systems.find(({ title }) => title === BASELINE)?.accesses ?? [];
+function speedCell(row: PeerRow, ours: AccessResult | undefined, theirs: AccessResult | undefined): string {
+  const [figure, { lessIsBetter }] = [figureOf(row), unitOf(row)];
   const speedOf = ([own, other]: readonly [number, number]): number => (lessIsBetter ? other / own : own / other);
-  const baselines = [accesses[0], accesses.find(({ name }) => name === ORDERED)].map((theirs) => {
-    const speeds = pairedRounds(figure, ours, theirs).map(speedOf);
-    if (speeds.length === 0) return { figure: '', speed: '' };
-    const medians = [medianOf(ours, figure), medianOf(theirs, figure)] as const;
-    const range = [Math.min(...speeds), Math.max(...speeds)].map((each) => each.toFixed(2)).join('–');
-    return { figure: shown(medians[1]), speed: `${speedOf(medians).toFixed(2)} (${range})` };
+  const speeds = pairedRounds(figure, ours, theirs).map(speedOf);
+  if (speeds.length === 0) return '';
+  const range = [Math.min(...speeds), Math.max(...speeds)].map((each) => each.toFixed(2)).join('–');
+  return `${speedOf([medianOf(ours, figure), medianOf(theirs, figure)]).toFixed(2)} (${range})`;
+}
+
+/** The speed of our clusters on three brokers against the one on a single broker; nothing without them. */
+export function threeBrokersTables({ systems }: PeersRun): string[] {
+  const clusters = Object.values(ON_THREE_BROKERS).map((wanted) => systems.find(({ title }) => title === wanted));
+  const body = PEER_ROWS.flatMap((row) => {
+    const speeds = clusters.map((cluster) => speedCell(row, accessFor(row, cluster), accessFor(row, systems[0])));
+    return speeds.includes('') ? [] : [[row.title, ...speeds]];
   });
-  return { own: `${shown(medianOf(ours, figure))} ${unit}`, baselines };
+  return body.length === 0 ? [] : [tableLines(['Speed against one broker', 'Quorum queues', 'Classic queues'], body)];
 }
 
 /** What a reader missed that followed each log by its seqs; nothing if none was followed. */
@@ -119,9 +148,7 @@ export function readsAndMemory({ systems }: PeersRun): string {
 
 /** The systems whose figures `ratiosTable` does not give. */
 export function otherPeersOf({ systems: [, ...others] }: PeersRun): SystemResult[] {
-  return others.filter(
-    ({ title, accesses }) => ![BASELINE, LARGE_LOG, OTHER_BUILD].includes(title) && accesses.length > 0,
-  );
+  return others.filter(({ title, accesses }) => ![BASELINE, ...VARIANTS].includes(title) && accesses.length > 0);
 }
 
 /** A row for each way to append to each system. */
@@ -140,9 +167,7 @@ export function peersTable({ systems }: PeersRun): string {
 
 /** How the systems were configured, and what was skipped: Markdown list items. */
 export function peersNotes({ systems }: PeersRun): string {
-  const described = systems.filter(
-    ({ title, missing }) => ![LARGE_LOG, OTHER_BUILD].includes(title) || missing !== undefined,
-  );
+  const described = systems.filter(({ title, missing }) => !VARIANTS.includes(title) || missing !== undefined);
   const notes = described.map(({ title, configuration, accesses, missing }) => {
     const skipped = `${accesses.length === 0 ? 'Not measured' : 'Rounds are missing'}: ${missing}.`;
     return [`* **${title}.**`, configuration ?? [], missing === undefined ? [] : skipped].flat().join(' ');

@@ -19,6 +19,7 @@ import {
   ratiosTable,
   readsAndMemory,
   speedsTable,
+  threeBrokersTables,
 } from '../peers/report';
 import type { RowResult } from '../row';
 import { comparisonChart } from './comparison-chart';
@@ -44,6 +45,7 @@ const BLOCKS: readonly Block[] = [
 
 const HOSTS_PLACE = placeOf('hosts', '--hosts …');
 const SYNC_PLACE = placeOf('sync', '--sync-delay …');
+const THREE_BROKERS_PLACE = placeOf('three-brokers', '--three-brokers …');
 const PEERS_PLACE = placeOf('peers', '--peers …');
 
 const TURNS_SHOWN = 3;
@@ -88,19 +90,21 @@ function scaleTable(results: readonly RowResult[]): string {
 }
 
 /**
- * Writes the comparison and its chart, or the table of a run with a sync delay.
+ * Writes the comparison and its chart, or the table of a run with a sync delay or with three brokers.
  *
  * @param root of the checkout
  * @throws Error if the run lacks a published row: a selection could hide a loss
  */
 export function writePeersDocs(run: PeersRun, root: string): void {
+  const page = join(root, 'docs', 'performance.md');
+  const facts = `${commitOf(run)}, ${peersFacts(run)}`;
+  const threeBrokers = threeBrokersTables(run);
+  if (threeBrokers.length > 0) return replace(page, THREE_BROKERS_PLACE, [facts, ...threeBrokers]);
   const isDelayed = run.syncDelayMs !== undefined;
   const [rows, measured] = [publishedRows(isDelayed), ratiosOf(run.systems)];
   const missing = rows.filter(({ id }) => !measured.some((row) => row.id === id)).map(({ id }) => id);
   if (missing.length > 0)
     throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
-  const page = join(root, 'docs', 'performance.md');
-  const facts = `${commitOf(run)}, ${peersFacts(run)}`;
   if (isDelayed) return replace(page, SYNC_PLACE, [facts, speedsTable(run, rows)]);
   const systems = otherPeersOf(run);
   const others = systems.length === 0 ? [] : [peersTable({ ...run, systems })];

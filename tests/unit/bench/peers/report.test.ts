@@ -1,6 +1,6 @@
-import { LARGE_LOG, OTHER_BUILD } from '#bench/peers/peer';
+import { LARGE_LOG, ON_THREE_BROKERS, OTHER_BUILD } from '#bench/peers/peer';
 import { buildRatiosOf, peerRowsOf, ratiosOf } from '#bench/peers/ratios';
-import { peersFacts, peersNotes, peersParts, peersTable } from '#bench/peers/report';
+import { peersFacts, peersNotes, peersParts, peersTable, threeBrokersTables } from '#bench/peers/report';
 
 const round = (factor) => ({ one: factor, single: 1_000 * factor, bulk: 20_000 * factor });
 const access = (name, ...factors) => ({ name, durable: 'synced', rounds: factors.map(round) });
@@ -103,4 +103,14 @@ describe('the comparison with peers', () => {
     expect(peersFacts(run)).toContain('Medians of 3 rounds, 10 s for each number');
     expect(peersFacts(run)).toContain('0.2, 0.3, 0.2 ms');
   });
+});
+
+it('three brokers are compared with one, for each type of queue', () => {
+  const cluster = (title, ...factors) => ({ title, accesses: [access('client library', ...factors)] });
+  const { quorum, classic } = ON_THREE_BROKERS;
+  const systems = [cluster('ours', 4, 4, 4), cluster(quorum, 1, 2, 3), cluster(classic, 4, 4, 8)];
+  const [table] = threeBrokersTables({ ...run, systems });
+  expect(table).toMatch(/`append\(\)`, 64 callers † +\| 0\.50 \(0\.25–0\.75\) +\| 1\.00 \(1\.00–2\.00\)/);
+  expect(table).toMatch(/one caller, p50 +\| 2\.00 \(1\.33–4\.00\) +\| 1\.00 \(0\.50–1\.00\)/);
+  expect(threeBrokersTables(run)).toEqual([]);
 });
