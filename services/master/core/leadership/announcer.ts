@@ -158,7 +158,10 @@ export class Announcer {
     const { self, log, members, adapter, stalls } = this.parts;
     const { node } = self;
     // `advertisedCommit` is the commit index, or 0 while that index may lie inside a unit after a snapshot.
-    const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
+    const { durableIndex: headIndex, advertisedCommit: commit } = log;
+    // Members fetch up to `headIndex`. Their readers may come from a member that is further ahead, so `head`
+    // includes a published group that is still being synced.
+    const head = log.outline.seqAt(leadership.publishableIndex);
     // The entries below this seq are to be purged, so 1 means that there is no purge.
     const { purgeSeq: purge } = log;
     const positions = { headIndex, head, commit, ...log.trimFields, ...(purge > 1 && { purge }) };
