@@ -5,6 +5,10 @@ import { join } from 'node:path';
 export interface DiskPace {
   readonly syncMs?: number;
   readonly bytesPerMs?: number;
+  /** No sync ends until another pace is set. */
+  readonly isHeld?: true;
+  /** Every sync fails with this code. */
+  readonly error?: string;
 }
 
 /** The environment of a node whose disk follows the file. */
