@@ -1,6 +1,6 @@
 /**
  * A process of the bare shape, which does the I/O of a w=2 append and keeps no log: Koa, an
- * fdatasync, a publish to two durable queues, an fdatasync in each consumer, and an ack through the
+ * fdatasync beside a publish to two durable queues, an fdatasync in each consumer, and an ack through the
  * broker. Like our nodes, it publishes transient messages under sustained load, and settles deliveries in
  * batches. Arguments: the broker's URL, a name for the queues, a folder, and `master` or a consumer's
  * number. It prints a line when it is ready: the master its port.
@@ -45,12 +45,13 @@ async function serve(channel: ConfirmChannel): Promise<void> {
     count += 1;
     const messageId = String(count);
     const bytes = Buffer.from(JSON.stringify(ctx.request.body));
-    await store(bytes);
+    const stored = store(bytes);
     channel.publish(name, '', bytes, { persistent: persistence.isNeeded(performance.now()), messageId });
     await new Promise<void>((resolve) => {
       waiting.set(messageId, resolve);
     });
     waiting.delete(messageId);
+    await stored;
     ctx.status = 201;
     ctx.body = bytes;
   });

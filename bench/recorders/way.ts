@@ -26,7 +26,7 @@ export interface Budget {
   readonly entries: number;
   /** In order, without gaps. */
   readonly steps: readonly WayStep[];
-  /** Beside the way: nothing waits for it. */
+  /** What runs beside the way. */
   readonly beside: readonly WayStep[];
   /** From the request's arrival to the answer's last byte, on the master. */
   readonly whole: Spread;
@@ -44,16 +44,17 @@ interface Way {
 const STEPS: readonly (readonly [string, (way: Way) => number])[] = [
   ['request read and checked', ({ master }) => master.asked],
   ['waits for its group', ({ master }) => master.storing],
-  ['stored on the master', ({ master }) => master.stored],
-  ['waits to be published', ({ master }) => master.published],
+  ['written, and waits to be published', ({ master }) => master.published],
   ['to the secondary, through the broker', ({ secondary }) => secondary.delivered],
   ['waits for its group there', ({ secondary }) => secondary.storing],
   ['stored there', ({ secondary }) => secondary.stored],
   ['ack to the master, through the broker', ({ master }) => master.acked],
+  ["waits for the master's sync", ({ master }) => Math.max(master.acked, master.stored)],
   ['answered', ({ master }) => master.answered],
 ];
 
 const WHOLE = ({ master }: Way) => master.answered - master.arrived;
+const STORED = ({ master }: Way) => master.stored - master.storing;
 const CONFIRMED = ({ master }: Way) => master.confirmed - master.published;
 
 /** The rows of the nodes, by seq. */
@@ -83,7 +84,10 @@ export function budgetOf(
     return { name, ...spreadOf(ways.map((way) => end(way) - start(way))) };
   });
   const confirmed = ways.filter(({ master }) => master.confirmed > 0);
-  const beside = [{ name: 'confirmed by the broker', ...spreadOf(confirmed.map(CONFIRMED)) }];
+  const beside = [
+    { name: 'stored on the master', ...spreadOf(ways.map(STORED)) },
+    { name: 'confirmed by the broker', ...spreadOf(confirmed.map(CONFIRMED)) },
+  ];
   return { id, title, entries: ways.length, steps, beside, whole: spreadOf(ways.map(WHOLE)), client };
 }
 

@@ -10,7 +10,7 @@ function row(seq: number, known: Partial<Row>): readonly [number, Row] {
 
 /** An entry that arrived at `from`, acked by `secondary-N`. */
 function masterRow(seq: number, from: number, ackedBy: number): readonly [number, Row] {
-  const [arrived, asked, storing, stored, published, confirmed] = [0, 1, 2, 4, 5, 50].map((ms) => from + ms);
+  const [arrived, asked, storing, stored, published, confirmed] = [0, 1, 2, 21, 5, 50].map((ms) => from + ms);
   const [acked, answered] = [from + 20, from + 22];
   return row(seq, { arrived, asked, storing, stored, published, confirmed, acked, ackedBy, answered } as Partial<Row>);
 }
@@ -26,9 +26,12 @@ describe('a latency budget', () => {
       [2, fast],
     ]);
     const budget = budgetOf({ master: new Map([masterRow(1, 100, 2)]), secondaries }, { ...load, after: 0, upTo: 1 });
-    expect(budget.steps.map(({ p50 }) => p50)).toEqual([1, 1, 2, 1, 5, 2, 3, 5, 2]);
+    expect(budget.steps.map(({ p50 }) => p50)).toEqual([1, 1, 3, 5, 2, 3, 5, 1, 1]);
     expect(budget.whole).toMatchObject({ mean: 22, p50: 22 });
-    expect(budget.beside).toMatchObject([{ name: 'confirmed by the broker', p50: 45 }]);
+    expect(budget.beside).toMatchObject([
+      { name: 'stored on the master', p50: 19 },
+      { name: 'confirmed by the broker', p50: 45 },
+    ]);
   });
 
   it('has the percentiles of each step by itself', () => {
@@ -39,7 +42,7 @@ describe('a latency budget', () => {
     );
     const budget = budgetOf({ master, secondaries: new Map([[1, new Map(rows)]]) }, { ...load, after: 0, upTo: 100 });
     expect(budget.entries).toBe(100);
-    expect(budget.steps[4]).toMatchObject({ p50: 5, p99: 9.9 });
+    expect(budget.steps[3]).toMatchObject({ p50: 5, p99: 9.9 });
   });
 
   it('counts the entries of its load of which the whole way is known', () => {
