@@ -53,8 +53,8 @@ export const HISTORY = defineCommand(
     }
     const { acks, storedMs, publishedMs, confirmedMs, committedMs, receivedAt } = history;
     const steps: (readonly [string, unknown])[] = [
-      ['stored', storedMs],
       ['published', publishedMs],
+      ['stored', storedMs],
       ['confirmed', confirmedMs],
       ...acks.map(({ node, ms }) => [`held by ${node}`, ms] as const),
       ['committed', committedMs],

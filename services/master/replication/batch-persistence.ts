@@ -1,7 +1,7 @@
 /**
  * Decides whether a batch is published as a persistent message, which the broker has to sync to its disk.
  *
- * No guarantee depends on this. A batch is durable on the master before it is published, and a secondary
+ * No guarantee depends on this. A batch is in the master's log before it is published, and a secondary
  * fetches whatever its queue has lost. Persistence only lets the backlog of an absent secondary survive a
  * broker restart.
  *

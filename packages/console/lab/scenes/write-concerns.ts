@@ -22,7 +22,7 @@ export const BLOCKING: Scene = {
     {
       acts: [append('Msg1', 'all')],
       caption:
-        'A client appends Msg1 with w=all. It is not answered before all three nodes have the entry on their disks.',
+        'A client appends Msg1 with w=all. The master publishes it while it syncs its own disk, and answers once all three nodes have synced it.',
       pace: SLOW,
       holds: (seen) => seen.isAcknowledged('Msg1') && ALL.every((id) => isEqual(seen.messagesOf(id), ['Msg1'])),
     },

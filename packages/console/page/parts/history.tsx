@@ -24,8 +24,8 @@ export function History({ seq, nodes }: { readonly seq: number; readonly nodes: 
 
 function stepsOf({ storedMs, publishedMs, confirmedMs, acks, committedMs }: Biography) {
   const steps = [
-    { name: 'stored', ms: storedMs },
     { name: 'published', ms: publishedMs },
+    { name: 'stored', ms: storedMs },
     { name: 'confirmed', ms: confirmedMs },
     ...acks.map(({ node, ms }) => ({ name: node, ms })),
     { name: 'committed', ms: committedMs },
