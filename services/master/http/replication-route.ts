@@ -44,14 +44,16 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   const query = parseQuery(REPLICATION_QUERY, ctx.query);
   if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
   const { w, timeoutMs, holds } = query.data;
-  const isStillHeld = await requireHeld(ctx, master, holds, seq);
+  const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
+  const deadline = performance.now() + boundMs;
+  const isStillHeld = await requireHeld(ctx, master, holds, seq, boundMs);
   // This throws unless the caller's grant covers the entry.
   await permitSeq(ctx, master.reader, seq);
   // The log can be truncated during any `await`. The request then starts over.
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
-  const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
-  const request = { seq, writeConcern: w ?? defaultWriteConcern, timeoutMs: boundMs };
+  const leftMs = Math.max(0, Math.ceil(deadline - performance.now()));
+  const request = { seq, writeConcern: w ?? defaultWriteConcern, timeoutMs: leftMs };
   const outcome = await waits.within(() => master.awaitConcern(request, new HttpWaitingClient(ctx.res)));
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (outcome === null || outcome.outcome === 'trimmed') throw noSuchEntry(seq, master.reader.position());

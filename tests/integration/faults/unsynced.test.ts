@@ -1,4 +1,7 @@
-/** The members are ahead of a master whose sync has not ended, and then that sync completes, fails or is cut off. */
+/**
+ * The members are ahead of a master whose sync has not ended, and then that sync completes, fails or is cut
+ * off.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
@@ -71,11 +74,18 @@ test(
         withinMs: ANSWER_MS,
       }),
     );
-    const session = new RlogClient({ urls: [master.url] }).session();
-    session.saw((await secondary.entries())[1]);
+    const client = new RlogClient({ urls: [master.url] });
+    const [, entry] = await secondary.entries();
+    const session = client.session();
+    session.saw(entry);
     const read = Array.fromAsync(session.read({ timeoutMs: ANSWER_MS }));
+    const reports = Promise.all([client.waitFor(entry), client.history(entry), client.history(2)]);
+    const brief = await master.get('/messages/2/replication?holds=2:1:b&timeoutMs=50');
+    expect(brief.json()).toMatchObject({ type: '/problems/not-yet-visible', minSeq: 2, head: 1 });
+    expect((await master.get('/messages/3/replication')).status).toBe(404);
+    expect((await master.get('/messages/3/replication?holds=3:1:c')).status).toBe(409);
     // The last wait outlasts the grace that a tail gives a bare seq.
-    for (const query of ['minSeq=2&timeoutMs=50', `holds=${token}&timeoutMs=50`, 'holds=2:1:b&timeoutMs=4000'])
+    for (const query of ['minSeq=2&timeoutMs=50', `holds=${token}&timeoutMs=50`, 'holds=2:1:b&timeoutMs=3000'])
       expect((await master.get(`/messages?${query}`)).json()).toMatchObject({ status: 504, head: 1 });
     expect(await master.messages()).toEqual(['a']);
     const member = { acked: 1, lag: 0, status: 'Healthy' };
@@ -84,6 +94,7 @@ test(
     setPace(paceFileOf(cluster), {});
     expect((await answer)?.json()).toMatchObject({ seq: 2, acks: ['master', ...cluster.secondaryIds] });
     expect((await read).map(({ message }) => message)).toEqual(['a', 'b']);
+    expect(await reports).toMatchObject([{ seq: 2, committed: true }, { seq: 2 }, { seq: 2 }]);
     await master.post({ message: 'c', w: 'all' });
     for (const tail of await Promise.all(resumed)) expect(tail.text).toMatch(/^[:\s]*id: 3-/);
     const { storedMs, publishedMs, acks } = (await master.get('/messages/2/history')).json();
