@@ -65,7 +65,8 @@ function runHistory(seed: number): number {
       if (random.chance(0.05)) cluster.kill(random.pick(nodes));
     }
   } catch (error) {
-    // Only a core's own error has a cause. The models of disk and broker may be surprised by garbled messages.
+    // Only a core's own error has a cause. The models of disk and broker may be surprised by garbled
+    // messages.
     if (!(error instanceof BrokenInvariant) || error.cause !== undefined) throw error;
   }
   return garble.count;

@@ -72,16 +72,16 @@ test("the members' acks neither answer nor commit before the master's own sync",
   expect(view.inFlightBytes).toBe(0);
 });
 
-test('a member that has missed the group learns that the log reaches that far, and gets it after the sync', () => {
+test('a member that has missed the group is ready, learns that the log reaches that far, and gets it later', () => {
   const cluster = settled();
   cluster.kill('secondary-2');
   appendUnsynced(cluster);
   cluster.broker.purge('secondary-2');
   cluster.start('secondary-2');
   cluster.run(2_000);
-  expect(cluster.secondary('secondary-2')).toMatchObject({ applied: 1, head: 2 });
+  expect(cluster.secondary('secondary-2')).toMatchObject({ applied: 1, head: 2, ready: true });
   cluster.world.diskOf('master').setStalled(false);
-  cluster.runUntil('it is ready', () => cluster.secondary('secondary-2').ready, 2_000);
+  cluster.runUntil('it has the entry', () => cluster.secondary('secondary-2').applied === 2, 2_000);
   expect(cluster.messages('secondary-2')).toEqual(['a', 'b']);
 });
 

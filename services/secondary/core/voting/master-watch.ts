@@ -34,8 +34,11 @@ export class MasterWatch {
   queue: string | null = null;
   /** The last announcement in the current epoch, or null if there was none. */
   private last: Announcement | null = null;
-  /** The seq to be reached, or null until the first announcement of this connection and epoch. */
-  private target: number | null = null;
+  /**
+   * The first announcement of this connection and epoch, or null until then. Its `head` or its `headIndex` is
+   * to be reached. The first may include a group that the master is still syncing, and serves to no fetch.
+   */
+  private target: Pick<Announcement, 'head' | 'headIndex'> | null = null;
   /**
    * The index that must be reached too after `reachAgain`, and otherwise 0. A seq would not do, because
    * configurations have none.
@@ -131,7 +134,7 @@ export class MasterWatch {
     this.leader = node;
     this.removed = removed;
     this.learners = learners ?? null;
-    this.target ??= head;
+    this.target ??= this.last;
   }
 
   /**
@@ -148,7 +151,9 @@ export class MasterWatch {
    * set.
    */
   reaches(applied: number, index = 0): boolean {
-    if (this.isReached || this.target === null || applied < this.target || index < this.targetIndex) return false;
+    const { target } = this;
+    if (this.isReached || target === null || index < this.targetIndex) return false;
+    if (applied < target.head && index < target.headIndex) return false;
     this.isReached = true;
     return true;
   }
