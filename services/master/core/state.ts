@@ -63,7 +63,7 @@ export class MasterState {
    * node, ended without any progress. Each doubles the timeout of the next catch-up, up to a limit.
    */
   stalledCatchUps = 0;
-  /** The store has refused the records of a catch-up, and this node has not led since. */
+  /** The store has refused the records of a catch-up, and this node has neither stored any nor led since. */
   hasFailedCatchUp = false;
   /**
    * Whether this node has asked for a new store id because its store has lost records. A sole voter concludes

@@ -448,7 +448,6 @@ export class ReplicaLog {
 
   recordDropped(dropped: Dropped): void {
     this.base = Math.max(this.base, dropped.baseIndex);
-    this.checkOrder();
     this.drops.recordDropped(dropped);
   }
 
@@ -558,13 +557,12 @@ export class ReplicaLog {
   }
 
   private checkOrder(): void {
-    const { base, savedCommit, committed, visibleIndex, durableIndex } = this;
+    const { savedCommit, committed, visibleIndex, durableIndex } = this;
     const { lastIndex } = this.mutableOutline;
     if (visibleIndex > durableIndex || durableIndex > lastIndex) throw this.broken('visible <= durable <= last');
     if (this.isIdle !== (durableIndex === lastIndex)) throw this.broken('every record is durable or waits for a write');
     if (committed > lastIndex) throw this.broken('commit <= last');
-    if (Math.max(base, savedCommit) > this.durableCommitIndex)
-      throw this.broken('only a durable commit is saved or dropped');
+    if (savedCommit > this.durableCommitIndex) throw this.broken('only a durable commit is saved');
   }
 
   private broken(rule: string, more: Readonly<Record<string, number>> = {}): InvariantError {

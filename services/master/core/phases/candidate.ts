@@ -65,6 +65,7 @@ export class Candidate implements Phase {
       case 'logReported':
         return this.adoptReportedLog(step);
       case 'stored':
+        raft.state.hasFailedCatchUp = false;
         return campaign.recordStored(now, out);
       case 'storeFailed':
         // After a fatal failure, master.ts halts the node.

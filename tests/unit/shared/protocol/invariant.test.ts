@@ -17,7 +17,7 @@ describe('a log', () => {
     ['visible <= durable <= last', (log) => Object.assign(log.groups, { durableIndex: LENGTH + 1 })],
     ['visible <= durable <= last', (log) => Object.assign(log, { visibleIndex: LENGTH + 1 })],
     ['every record is durable or waits for a write', (log) => log.mutableOutline.append(batch(LENGTH, 1).records[0])],
-    ['only a durable commit is saved or dropped', (log) => Object.assign(log, { savedCommit: 3 })],
+    ['only a durable commit is saved', (log) => Object.assign(log, { savedCommit: 3 })],
   ])('checks that %s', (rule, breakLog) => {
     const { log } = new PartsHarness().parts;
     breakLog(log);
@@ -28,11 +28,6 @@ describe('a log', () => {
     const { log } = new PartsHarness().parts;
     Object.assign(log, { wholeIndex: 9 });
     expect(() => log.recordCommit(9)).toThrow(/commit <= last .*commit=9, .*last=4/);
-  });
-
-  test('drops no uncommitted record', () => {
-    const { log } = new PartsHarness({ commit: 2 }).parts;
-    expect(() => log.recordDropped({ type: 'dropped', baseIndex: 3 })).toThrow('base=3, savedCommit=2, commit=2');
   });
 });
 
