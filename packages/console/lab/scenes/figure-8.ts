@@ -104,7 +104,7 @@ export const FIGURE_8: Scene = {
         ...join('node-1', 'node-2'),
       ],
       caption:
-        'node-3 is cut off, and the first two return. node-1 learns that epoch 1 is over, leaves its client in doubt, and becomes a candidate for epoch 3. Its disk is slow now, which will hold up the record that starts this epoch. The others only vote for now.',
+        'node-3 is cut off, and the first two return. node-1 learns that epoch 1 is over, leaves its client in doubt, and becomes a candidate for epoch 3. Its disk is slow now, which will hold up the record that starts this epoch: that record is published only after its sync. The others only vote for now.',
       ...ELECTION,
       holds: (seen) => seen.node('node-1').isElected === false && seen.node('node-1').epoch === 3,
     },

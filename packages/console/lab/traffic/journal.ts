@@ -73,8 +73,8 @@ export class Journal {
 }
 
 const EVENTS: Partial<Record<Event['type'], string>> = {
-  written: 'has written its records, and begins to sync them',
-  stored: 'syncs its disk',
+  written: 'begins to sync its disk',
+  stored: 'finishes syncing its disk',
   storeFailed: 'fails to write to its disk',
   hardStateSaved: 'has saved its epoch, vote and commit index',
   up: 'connects to the broker',

@@ -44,7 +44,8 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
   lanes.fetched.value;
   const entry = lanes.known(node, seq);
   const state = stateOf(node, view.head, seq);
-  const stateless = isPositionKnown(node) ? 'has no entry here' : 'may or may not hold it';
+  const absent = node.id === view.master && seq > view.head ? 'has synced no entry here' : 'has no entry here';
+  const stateless = isPositionKnown(node) ? absent : 'may or may not hold it';
   const isBrowsable = source.reader !== undefined && (state === 'committed' || state === 'held');
   return (
     <div class="inspector" aria-live="polite" aria-atomic="true">

@@ -60,9 +60,17 @@ export function progressOf({ request, receipt, outcome }: SentAppend, view: Clus
 /**
  * Describes the acks that an append still needs: `secondary-2` if it needs every missing node, and otherwise
  * a text like `1 of secondary-1, secondary-2`. Returns null if it needs no more acks, or if the required
- * number is unknown.
+ * number is unknown. The master is always one of the required nodes, however many secondaries have acked.
  */
-export function waitsFor({ acks, required }: Omit<Progress, 'seq'>, nodes: readonly string[]): string | null {
+export function waitsFor(
+  { acks, required }: Omit<Progress, 'seq'>,
+  nodes: readonly string[],
+  master: string | null,
+): string | null {
+  if (master !== null && required !== null && !acks.includes(master)) {
+    const others = waitsFor({ acks: [master, ...acks], required }, nodes, master);
+    return others === null ? 'the master’s sync' : `the master’s sync and ${others}`;
+  }
   const missing = nodes.filter((node) => !acks.includes(node)).map(nodeLabel);
   const more = (required ?? 0) - acks.length;
   if (more <= 0) return null;

@@ -33,7 +33,8 @@ export function Append({ view }: { readonly view: ClusterView }) {
       <AppendForm view={view} nodes={nodes.length} />
       {sent.value.length === 0 ? (
         <p class="empty">
-          The write concern is the number of nodes that must store the entry before the master responds.
+          The write concern is the number of nodes, always including the master, that must store the entry before the
+          master responds.
         </p>
       ) : (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a list that scrolls must be reachable by keyboard.
@@ -58,7 +59,7 @@ function Sent({ append, view, nodes }: SentProps) {
   const { seq, acks, required } = progressOf(append, view);
   const { tone, word } =
     outcome === null ? { tone: 'busy' as const, word: 'In flight' } : OUTCOME_LABELS[outcome.status];
-  const wait = outcome === null ? waitsFor({ acks, required }, nodes) : null;
+  const wait = outcome === null ? waitsFor({ acks, required }, nodes, view.master) : null;
   return (
     <li class="sent-append">
       <p class="sent-line">

@@ -43,7 +43,7 @@ export function Waiting({ view }: { readonly view: ClusterView }) {
             </thead>
             <tbody>
               {waiting.map((append) => (
-                <Row key={append.seq} append={append} nodes={nodes} atMs={atMs} />
+                <Row key={append.seq} append={append} nodes={nodes} master={view.master} atMs={atMs} />
               ))}
             </tbody>
           </table>
@@ -57,10 +57,11 @@ export function Waiting({ view }: { readonly view: ClusterView }) {
 interface RowProps {
   readonly append: WaitingAppend;
   readonly nodes: readonly string[];
+  readonly master: string | null;
   readonly atMs: number;
 }
 
-function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
+function Row({ append: { seq, id, w, acks, sinceMs }, nodes, master, atMs }: RowProps) {
   return (
     <tr title={`id ${id}`}>
       <td class="number-cell">{count(seq)}</td>
@@ -68,7 +69,7 @@ function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
         {acks.length} of {w}
       </td>
       <td>
-        <bdi>{waitsFor({ acks, required: w }, nodes) ?? 'the commit'}</bdi>
+        <bdi>{waitsFor({ acks, required: w }, nodes, master) ?? 'the commit'}</bdi>
       </td>
       <td class="number-cell">{duration(atMs - sinceMs)}</td>
     </tr>

@@ -86,5 +86,5 @@ test('slow motion shows each of the seven hops of an append for at least ten fra
   }
   expect(frames.size).toBe(7);
   expect(Math.min(...frames.values())).toBeGreaterThanOrEqual(10);
-  expect(sentences(session)).toContain('secondary-1 syncs its disk and sends an ack up to entry 1.');
+  expect(sentences(session)).toContain('secondary-1 finishes syncing its disk and sends an ack up to entry 1.');
 });

@@ -34,9 +34,11 @@ test.each([
   [2, ['master'], '1 of secondary-1, secondary-2'],
   [3, ['master'], 'secondary-1, secondary-2'],
   [2, ['master', 'secondary-1'], null],
-  [3, ['secondary-1', 'secondary-2'], 'node "master"'],
-  [2, ['secondary-1'], '1 of node "master", secondary-2'],
+  [3, ['secondary-1', 'secondary-2'], 'the master’s sync'],
+  [2, ['secondary-1', 'secondary-2'], 'the master’s sync'],
+  [3, ['secondary-1'], 'the master’s sync and secondary-2'],
+  [2, ['secondary-1'], 'the master’s sync'],
   [null, [], null],
 ])('w=%p, held by %p: it waits for %p', (required, acks, expected) => {
-  expect(waitsFor({ acks, required }, NODES)).toBe(expected);
+  expect(waitsFor({ acks, required }, NODES, 'master')).toBe(expected);
 });
