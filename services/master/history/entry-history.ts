@@ -1,6 +1,6 @@
 /**
- * Keeps a timeline (a `Biography`) for each of the newest entries: when the entry was received, stored,
- * published, confirmed by the broker, acked by each member, and committed.
+ * Keeps a timeline (a `Biography`) for each of the newest entries: when the entry was received, published,
+ * stored, confirmed by the broker, acked by each member, and committed.
  *
  * The history observes the steps of the master's machine, and records nothing per entry. Each stage is a
  * position in the log that advances over many entries at once, and only those advances are kept

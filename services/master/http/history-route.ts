@@ -1,5 +1,5 @@
 /**
- * Serves `GET /messages/:seq/history`, which shows when an entry was stored, published, acked and committed.
+ * Serves `GET /messages/:seq/history`, which shows when an entry was published, stored, acked and committed.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';

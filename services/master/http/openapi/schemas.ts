@@ -20,11 +20,11 @@ export const HISTORY = z
     seq: WHOLE,
     receivedAt: z.iso.datetime(),
     requestId: z.string().nullable().describe('X-Request-Id of the request that appended it.'),
-    storedMs: SINCE_RECEIVED.describe('The master had it on its disk.'),
+    storedMs: SINCE_RECEIVED.describe("The master's sync of it ended, which can be after the publish and the acks."),
     publishedMs: SINCE_RECEIVED.describe('It was published to the broker.'),
     confirmedMs: SINCE_RECEIVED.describe('The broker confirmed it.'),
     acks: z.array(z.strictObject({ node: z.string(), ms: WHOLE })).describe('When each secondary held it.'),
-    committedMs: SINCE_RECEIVED.describe('A majority of the voters held it.'),
+    committedMs: SINCE_RECEIVED.describe('A majority of the voters, including the master, held it.'),
   })
   .describe('Durations are milliseconds since the entry was received; null: not yet.');
 
