@@ -96,7 +96,8 @@ test('an election is lost once it is over and was not won', () => {
   Object.assign(master.state.counters, { electionsStarted: 3, electionsWon: 1 });
   const lost = () => readingsOf(master).rlog_elections_total.at(1);
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 2 });
-  master.requestVotes();
+  master.raft.becomeStandby({ now: 0, out: [] });
+  master.requestVotes(0, 3);
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 2 });
   master.raft.becomeStandby({ now: 0, out: [] });
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 3 });
