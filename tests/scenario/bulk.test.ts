@@ -54,23 +54,28 @@ function loseMaster(cluster: SimCluster) {
   cluster.startBroker();
 }
 
-test('a write that a crash tears is truncated, and the retry appends every line', () => {
+test.each([
+  ['is truncated, and the retry appends every line', false],
+  ['is completed by the members that have got its batch', true],
+])('a write that a crash tears %s', (_, isDelivered) => {
   const entries = bulk(5);
   const torn = new Set<number>();
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const cluster = ready({ seed, faults: { tornRate: 1 } });
     cluster.slowStore('master', 500);
+    cluster.faults.dropRate = isDelivered ? 0 : 1;
     cluster.appendAll(entries, 1);
     cluster.run(100);
     cluster.kill('master');
     const stored = storedBy(cluster, 'master');
     torn.add(stored);
     cluster.slowStore('master', 0);
+    cluster.faults.dropRate = 0;
     cluster.start('master');
     expect(cluster.masterMachine.view.head).toBe(stored === 5 ? 5 : 0);
     nextLeader(cluster);
     const retry = answered(cluster, cluster.appendAll(entries, 'all'));
-    expect(retry).toMatchObject({ outcome: 'acknowledged', first: 1, seq: 5, repeated: stored === 5 });
+    expect(retry).toMatchObject({ outcome: 'acknowledged', first: 1, seq: 5, repeated: isDelivered || stored === 5 });
     expect(cluster.messages(ONE)).toEqual(entries.map(({ message }) => message));
   }
   for (const lines of [1, 2, 3, 4]) expect(torn).toContain(lines);

@@ -98,11 +98,13 @@ describe('a log of format 2', () => {
 
   test('is migrated after the write of the opening has failed', () => {
     const cluster = withOldLog();
-    cluster.slowStore('master', 50);
+    cluster.world.onStep = (node, _, effects) => {
+      if (node === 'master' && effects.some((effect) => effect.do === 'store')) cluster.fullDisks.add('master');
+    };
     cluster.start(...ALL);
-    cluster.runUntil('the opening is being written', () => cluster.masterMachine.view.outline.format === 3);
-    cluster.fullDisks.add('master');
+    cluster.runUntil('the write of the opening has met a full disk', () => cluster.world.diskOf('master').full);
     cluster.run(2_000);
+    cluster.world.onStep = () => undefined;
     expect(kinds(cluster)).not.toContain('format');
     expectRefusal(cluster);
     cluster.fullDisks.delete('master');

@@ -32,10 +32,8 @@ function appendUnsynced(cluster: SimCluster, w = 2, master = 'master'): number {
 }
 
 function losePower(cluster: SimCluster): void {
-  const disk = cluster.world.diskOf('master');
-  disk.losePower();
   cluster.kill('master');
-  disk.setStalled(false);
+  cluster.world.diskOf('master').setStalled(false);
 }
 
 function events(cluster: SimCluster): string[] {
@@ -192,7 +190,7 @@ describe('after a power loss during the sync', () => {
 test('a kill of the process alone loses no published entry', () => {
   const cluster = settled();
   appendUnsynced(cluster);
-  cluster.kill('master');
+  cluster.world.kill('master');
   expect(cluster.log('master')).toEqual(cluster.log('secondary-1'));
 });
 

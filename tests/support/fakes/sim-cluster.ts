@@ -147,11 +147,14 @@ export class SimCluster {
   }
 
   /**
-   * kill -9: what was not durable is gone, or torn (`tornWrites`); what was delivered and not
+   * A power loss: what was not durable is gone, or torn (`tornWrites`); what was delivered and not
    * settled goes back into the queue.
    */
   kill(...nodes: string[]): void {
-    for (const node of nodes) this.world.kill(node);
+    for (const node of nodes) {
+      this.world.diskOf(node).losePower();
+      this.world.kill(node);
+    }
   }
 
   /** A node's disk is replaced by an empty one; the node must be down. */

@@ -121,8 +121,9 @@ function withoutTruncationGuard(): () => void {
   const { truncateFor } = ReplicaLog.prototype;
   return replace(ReplicaLog.prototype, 'truncateFor', {
     value(...args: Parameters<ReplicaLog['truncateFor']>) {
-      // `truncateFor` refuses to truncate below the log's field `committed`, so that field is reset first.
-      return truncateFor.apply(Object.assign(this, { committed: 0 }), args);
+      // `truncateFor` refuses to truncate below the log's field `committed`, so that field is reset first,
+      // with its saved value.
+      return truncateFor.apply(Object.assign(this, { committed: 0, savedCommit: 0 }), args);
     },
   });
 }
