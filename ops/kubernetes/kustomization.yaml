@@ -20,6 +20,7 @@ configMapGenerator:
       - FORWARD_TO_MASTER=true
       # With `all`, every drain and update would block appends that name no write concern.
       - DEFAULT_W=majority
+      # With RabbitMQ 4.2 or later and no append queue, `classic` is faster (docs/operations/rabbitmq.md).
       - QUEUE_TYPE=quorum
       # The broker frees the lock of a hung master after two missed heartbeats.
       - AMQP_HEARTBEAT_S=2

@@ -1,5 +1,7 @@
+import { QUEUE_TYPES } from '#protocol/topology';
 import { expectSurvived, testOnHosts } from './on-hosts';
 
-testOnHosts("appends resume while the master's host has no power", (hosts) =>
-  expectSurvived(hosts, { fault: 'power loss', host: 'host1', master: 'host1' }),
-);
+for (const QUEUE_TYPE of QUEUE_TYPES)
+  testOnHosts(`appends resume while the master's host has no power, with ${QUEUE_TYPE} queues`, (hosts) =>
+    expectSurvived(hosts, { fault: 'power loss', host: 'host1', master: 'host1', settings: { QUEUE_TYPE } }),
+  );
