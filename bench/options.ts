@@ -80,7 +80,7 @@ export const PROGRAM = defineProgram({
     '--check': flag('exit 1 when a ratio has fallen by more than a half against --compare'),
     '--baseline': option('FILE', "check against this CPU's runs in FILE, or else the former build", textField(null)),
     '--docs': flag(
-      'rewrite the tables that docs/performance.md has for this run; --peers then measures the rows shown there',
+      'rewrite the tables that docs/performance.md and docs/slow-disk.md have for this run; --peers then measures the rows shown there',
     ),
     '--into': option('FILE', "show the rows in the place of a saved run's, with its others", textField(null)),
     '--from': option('FILE', 'show a saved run.json (or peers.json, hosts.json), measure nothing', textField(null)),

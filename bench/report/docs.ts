@@ -98,14 +98,15 @@ function scaleTable(results: readonly RowResult[]): string {
 export function writePeersDocs(run: PeersRun, root: string): void {
   const page = join(root, 'docs', 'performance.md');
   const facts = `${commitOf(run)}, ${peersFacts(run)}`;
+  const slowDiskPage = join(root, 'docs', 'slow-disk.md');
   const threeBrokers = threeBrokersTables(run);
-  if (threeBrokers.length > 0) return replace(page, THREE_BROKERS_PLACE, [facts, ...threeBrokers]);
+  if (threeBrokers.length > 0) return replace(slowDiskPage, THREE_BROKERS_PLACE, [facts, ...threeBrokers]);
   const isDelayed = run.syncDelayMs !== undefined;
   const [rows, measured] = [publishedRows(isDelayed), ratiosOf(run.systems)];
   const missing = rows.filter(({ id }) => !measured.some((row) => row.id === id)).map(({ id }) => id);
   if (missing.length > 0)
     throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
-  if (isDelayed) return replace(page, SYNC_PLACE, [facts, speedsTable(run, rows)]);
+  if (isDelayed) return replace(slowDiskPage, SYNC_PLACE, [facts, speedsTable(run, rows)]);
   const systems = otherPeersOf(run);
   const others = systems.length === 0 ? [] : [peersTable({ ...run, systems })];
   const rest = [BATCHING_NOTE, readsAndMemory(run), ...followedTables(run), ...others, peersNotes(run)];

@@ -5,7 +5,7 @@ import { LARGE_LOG, ORDERED, type PeersRun, type RoundMeasured } from '#bench/pe
 import { writeHostsDocs, writePeersDocs } from '#bench/report/docs';
 import { ROOT } from '#tools/build';
 
-const PAGES = ['docs/performance.md'];
+const PAGES = ['docs/performance.md', 'docs/slow-disk.md'];
 const BLOCK = /(?<=<!-- peers:.*?-->).*(?=<!-- \/peers )/s;
 
 const access = (name: string, round: RoundMeasured) => ({ name, durable: 'synced', rounds: [round] });
@@ -152,8 +152,8 @@ test('a slower disk gets the speeds of the rows that sync, against both accesses
   };
   writePeersDocs(RUN, root);
   writePeersDocs({ ...RUN, syncDelayMs: 1, systems: [withPaced(ours, 8, 20), withPaced(postgres, 4, 5)] }, root);
-  const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[0] ?? '')?.[0].replace(/ +/g, ' ');
-  expect(block).toContain('<!-- Commit abc1234');
+  const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[1] ?? '')?.[0].replace(/ +/g, ' ');
+  expect(block).toContain('\n\nCommit abc1234');
   expect(block).toContain('| HTTP appends at 300/s, p99 | 0.25 (0.25–0.25) | 0.25 (0.25–0.25) |');
   expect(block).toContain('| `append()`, 64 callers † | 2.00 (2.00–2.00) | 8.00 (8.00–8.00) |');
   expect(block).not.toContain('read(');
