@@ -37,7 +37,7 @@ type Tell = (answer: AppendAnswer, count: number) => void;
 
 interface WaitingRequest extends MeasuredAppends {
   count: number;
-  /** It is null once the request is answered. */
+  /** The callback that gets the answer, or null once the request is answered. */
   tell: Tell | null;
   readonly timer: NodeJS.Timeout | undefined;
 }

@@ -36,7 +36,7 @@ export class MasterWatch {
   private last: Announcement | null = null;
   /**
    * The first announcement of this connection and epoch, or null until then. Its `head` or its `headIndex` is
-   * to be reached. The first may include a group that the master is still syncing, and serves to no fetch.
+   * to be reached, because `head` may include a group that the master is still syncing and cannot serve.
    */
   private target: Pick<Announcement, 'head' | 'headIndex'> | null = null;
   /**

@@ -47,7 +47,7 @@ interface AppendParams {
   readonly indexed: Promise<void> | null;
   /** The entries may use the free space that the store otherwise keeps in reserve (io/disk-space.ts). */
   readonly mayUseReserve: boolean;
-  /** As in `LogStore.append`. */
+  /** The writer calls this between the write and the end of its sync (`LogStore.append`). */
   readonly onWritten?: (() => void) | undefined;
 }
 
