@@ -79,15 +79,18 @@ const CHECKED_BYTES = 36;
 /**
  * Decodes the header at offset `at` into `into`, and returns false if it is not intact. The buffer must have
  * `FRAME_HEADER_BYTES` bytes there.
+ *
+ * @param verifiesCrc may be false to step over a frame on the way to one that is verified in full, because a
+ *   wrong length or running CRC fails that verification
  */
-export function readFrameHeader(buffer: Buffer, at: number, into: Frame): boolean {
+export function readFrameHeader(buffer: Buffer, at: number, into: Frame, verifiesCrc = true): boolean {
   if (into.buffer !== buffer) {
     into.buffer = buffer;
     into.view = viewOf(buffer);
   }
   const { view } = into;
   if (view.getUint32(at, true) !== MAGIC) return false;
-  if (view.getUint32(at + CHECKED_BYTES, true) !== headerCrcAt(view, at)) return false;
+  if (verifiesCrc && view.getUint32(at + CHECKED_BYTES, true) !== headerCrcAt(view, at)) return false;
   into.at = at;
   into.length = view.getUint32(at + 4, true);
   into.index = getUint48(view, at + 8);

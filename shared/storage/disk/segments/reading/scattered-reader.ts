@@ -6,7 +6,7 @@
  * file is first searched for a nearer point.
  *
  * Spans that touch are merged into one *piece*, and all pieces go to the `Gatherer` in one call. The wanted
- * records are verified in full. In the other frames of a piece, only the headers are verified.
+ * records are verified in full. The other frames of a piece are only stepped over.
  */
 
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from '#storage/disk/format/frame';
@@ -160,7 +160,8 @@ export class ScatteredReader {
     for (let at = start, found = 0; found < piece.count; at += frame.size) {
       index += 1;
       const isWanted = index === indexes[listIndexOf(piece, indexes, found)];
-      const isWhole = at + FRAME_HEADER_BYTES <= end && readFrameHeader(buffer, at, frame) && at + frame.size <= end;
+      const isWhole =
+        at + FRAME_HEADER_BYTES <= end && readFrameHeader(buffer, at, frame, isWanted) && at + frame.size <= end;
       frame.runningBefore = running;
       if (!isWhole || frame.index !== index || (isWanted && !frame.isIntact)) {
         // A full scan of the piece finds the position and the reason for the error message.

@@ -95,6 +95,28 @@ test('a read takes little more of the file than its records, also beside large o
   expect(Math.max(...lengths)).toBeLessThan(2_500);
 });
 
+test('damage in a header that a read steps over fails the read only if it hides the wanted record', async () => {
+  const log = new RecordSource().entries(3);
+  const failingBytesOf = async (damaged: number) => {
+    const failing: number[] = [];
+    for (let byte = 0; byte < 40; byte += 1) {
+      const fileSystem = CrashingFileSystem.empty();
+      const store = await storeOn(fileSystem, { segmentBytes: 1e9, cacheBytes: 0 });
+      await store.append(log);
+      const header = log.slice(0, damaged - 1).reduce((at, { bytes }) => at + 40 + bytes.length, 40);
+      fileSystem.flipBit(fileSystem.paths().find((path) => path.endsWith('.log')) ?? '', header + byte, 1);
+      const read = await store.readAt([2], 1e9).then(plain, ({ code }) => code);
+      if (read === 'damaged') failing.push(byte);
+      else expect(read).toEqual(plain([log[1]]));
+    }
+    return failing;
+  };
+  const range = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => from + at);
+  // The magic, the length and the index, and then the running CRC.
+  expect(await failingBytesOf(1)).toEqual([...range(0, 14), ...range(32, 36)]);
+  expect(await failingBytesOf(2)).toEqual(range(0, 40));
+});
+
 test('reads of many segments keep 32 descriptors, and none of a dropped segment', async () => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
   fileSystem.descriptors = 1_000;
