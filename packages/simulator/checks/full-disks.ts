@@ -21,6 +21,8 @@ const FILL_MS = 3_000;
  * for a refused batch can take another five.
  */
 const RECOVERY_MS = 20_000;
+/** The longest time for which a candidate without progress keeps the lock. */
+const LOCK_YIELD_MS = 20_000;
 const TRIM_EVERY_MS = 1_000;
 
 interface Parts {
@@ -56,7 +58,10 @@ export class FullDisks {
     if (victim !== null) kill(victim);
     yield world.now + STEP_MS;
     if (victim !== null && down === null) world.start(victim);
-    yield* this.recover(down === null ? 'all' : 'majority');
+    const { isPromotable = false, masters } = world.options;
+    // A standby takes the lock of a killed master, and keeps it for a while even if it cannot be elected.
+    const standbys = isPromotable || victim !== master.node ? 0 : masters.length - 1;
+    yield* this.recover(down === null ? 'all' : 'majority', RECOVERY_MS + standbys * LOCK_YIELD_MS);
     for (const node of small) world.diskOf(node).size = null;
     if (down !== null) world.start(down);
   }
@@ -72,7 +77,7 @@ export class FullDisks {
   }
 
   /** Keeps trimming and appending until an append with write concern `w` is acknowledged. */
-  private *recover(w: 'all' | 'majority'): Course {
+  private *recover(w: 'all' | 'majority', allowedMs: number): Course {
     const { world, clients, trimmer, random } = this.parts;
     const purge = w === 'all' && random.chance(0.3);
     const seen = { isTrimmed: false, isAcknowledged: false };
@@ -93,9 +98,9 @@ export class FullDisks {
           clients.appendOnce(master, w, () => Object.assign(seen, { isAcknowledged: true }));
       }
       yield world.now + TRIM_EVERY_MS;
-      if (world.now - since <= RECOVERY_MS) continue;
+      if (world.now - since <= allowedMs) continue;
       const what = seen.isTrimmed ? `no append with w=${w} is acknowledged` : 'no trim succeeds';
-      throw new Violation('L4', `${what} for ${RECOVERY_MS} ms while disks are full`);
+      throw new Violation('L4', `${what} for ${allowedMs} ms while disks are full`);
     }
   }
 
