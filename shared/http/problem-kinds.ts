@@ -450,7 +450,7 @@ export const PROBLEM_KINDS = {
     title: 'The write concern is not met yet',
     meaning: 'The request timed out before "w" nodes held the entry.',
     stored:
-      'The entry is in the log of the master, and replication continues. "committed" says whether a majority holds it.',
+      'The entry is in the log of the master, and replication continues. Unless "committed" is true, a failover may discard it.',
     remedy: 'Wait at GET /messages/<seq>/replication?w=…, or retry the append with the same id.',
   },
   notYetVisible: {

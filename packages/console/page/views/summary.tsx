@@ -29,7 +29,7 @@ export function Summary({ view }: { readonly view: ClusterView }) {
       </div>
       <dl class="figures figures-large">
         <Figure name="Head" means="The newest entry" value={fromMaster(view.head)} />
-        <Figure name="Commit" means="A majority holds every entry up to this one" value={fromMaster(view.commit)} />
+        <Figure name="Commit" means="No failover can remove an entry up to this one" value={fromMaster(view.commit)} />
         <Figure name="Entries/s" means="New entries per second" value={perSecond === null ? '–' : rate(perSecond)} />
         <Figure name="Epoch" means="Grows with every change of master" value={fromMaster(view.epoch)} />
         <Figure
