@@ -69,6 +69,9 @@ needing('bash, curl and the script of util-linux')(
       expect(made.retry).toContain(`${place.port + 1}: ${upTo(6)}\n`);
       expect(made['retry-log']).toContain('replication.duplicate seq=6');
       expect(made.order).toContain(`${upTo(9)}\n${place.port + 2}: ${upTo(7)}\n`);
+      expect(made['all-faults']).toMatch(/"duplicates":[1-9]/);
+      for (const counter of ['duplicates', 'gaps', 'fetches', 'redelivered'])
+        expect(blockOf(page, 'all-faults')).toMatch(new RegExp(`"${counter}":[1-9]`));
       expect(made.quorum.split(`: ${upTo(14)}`)).toHaveLength(4);
 
       rmSync(join(cwd, 'data'), { recursive: true });
