@@ -15,7 +15,7 @@ import { type HostsRun, hostsTable } from './hosts/report';
 import { endOnSignal, type Measured, measure, say, write, writeJson } from './measure';
 import { type Options, optionsOf, PROGRAM } from './options';
 import { PeerComparison } from './peers/comparison';
-import type { PeersRun } from './peers/peer';
+import { type PeersRun, withSlowerDisk } from './peers/peer';
 import { peersParts } from './peers/report';
 import { type Reference, referenceOf } from './reference';
 import { budgetTable } from './report/budget';
@@ -57,17 +57,22 @@ async function measureOutages(options: Options): Promise<number> {
 /** @returns the exit code: 1 when a system failed; one that is not installed is no failure */
 async function comparePeers(options: Options): Promise<number> {
   const path = join(options.out, 'peers.json');
+  const kept = options.into === null ? null : read<PeersRun>(options.into);
+  const merged = (own: PeersRun): PeersRun => (kept === null ? own : withSlowerDisk(kept, own));
   let run: PeersRun;
   let hasFailed = false;
   if (options.from === null) {
     const comparison = new PeerComparison(options, say);
     endOnSignal(() => comparison.end());
-    run = await comparison.run((soFar) => writeJson(path, soFar));
+    run = await comparison.run((soFar) => writeJson(path, merged(soFar)));
     ({ hasFailed } = comparison);
   } else run = read<PeersRun>(options.from);
   process.stdout.write(`\n${peersParts(run).join('\n\n')}\n`);
-  if (options.from === null) say(`written to ${path}`);
-  if (options.docs) writePeersDocs(run, ROOT);
+  if (options.from === null || kept !== null) {
+    writeJson(path, merged(run));
+    say(`written to ${path}`);
+  }
+  if (options.docs) writePeersDocs(merged(run), ROOT);
   return hasFailed ? 1 : 0;
 }
 

@@ -45,7 +45,7 @@ export interface Options {
   readonly from: string | null;
   /** A saved run whose rows are kept where this one has none; null: this run alone. */
   readonly into: string | null;
-  /** Write the run into docs/performance.md. */
+  /** Write the run into docs/performance.md and bench/README.md. */
   readonly docs: boolean;
   /** How the broker is to be had; null: as `npm start` has it. */
   readonly way: Way | null;
@@ -54,7 +54,7 @@ export interface Options {
 }
 
 export const PROGRAM = defineProgram({
-  does: 'Measures the log on this machine, each row beside its limit; see docs/performance.md.',
+  does: 'Measures the log on this machine, each row beside its limit; see bench/README.md.',
   synopsis: ['npm run bench -- [options]'],
   options: {
     '--quick': flag('fewer rounds and short logs'),
@@ -80,9 +80,9 @@ export const PROGRAM = defineProgram({
     '--check': flag('exit 1 when a ratio has fallen by more than a half against --compare'),
     '--baseline': option('FILE', "check against this CPU's runs in FILE, or else the former build", textField(null)),
     '--docs': flag(
-      'rewrite the tables that docs/performance.md and docs/slow-disk.md have for this run; --peers then measures the rows shown there',
+      'rewrite the tables that docs/performance.md and bench/README.md have for this run; --peers then measures the rows shown there',
     ),
-    '--into': option('FILE', "show the rows in the place of a saved run's, with its others", textField(null)),
+    '--into': option('FILE', 'add the rows, or a comparison with --sync-delay, to a saved run', textField(null)),
     '--from': option('FILE', 'show a saved run.json (or peers.json, hosts.json), measure nothing', textField(null)),
     '--broker': option('WAY', `one of ${WAYS.join(', ')} (as npm start)`, wordField(WAYS, null)),
     '--dist': option('DIR', 'the compiled product to measure (dist)', textField(null)),
@@ -110,6 +110,11 @@ export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Optio
   // Other peers may sync without the C library, which is where the delay is added.
   if (values['--sync-delay'] > 0 && values['--peers'].join() !== 'postgres')
     throw new Error('--sync-delay needs --peers postgres');
+  const isOnSlowerDisk = values['--sync-delay'] > 0 && !values['--three-brokers'];
+  if (values['--peers'].length > 0 && values['--into'] !== null && !isOnSlowerDisk)
+    throw new Error('with --peers, --into needs --sync-delay, and does not take --three-brokers');
+  if (isOnSlowerDisk && values['--docs'] && values['--into'] === null)
+    throw new Error('with --sync-delay, --docs needs --into and the peers.json of the comparison without a delay');
   const peerSeconds = values['--quick'] ? 0.3 : 8;
   const isPublished = values['--docs'] && values['--peers'].length > 0;
   const published = isPublished ? publishedRows(values['--sync-delay'] > 0).map(({ id }) => id) : [];

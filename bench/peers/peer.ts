@@ -59,6 +59,13 @@ export const LOADS = {
     isUnconfirmed: true,
   },
   readOne: { title: '1 reader, p50 ms', operation: 'read', clients: 1, lines: 1 },
+  readOneUnconfirmed: {
+    title: '1 reader, unconfirmed, p50 ms',
+    operation: 'read',
+    clients: 1,
+    lines: 1,
+    isUnconfirmed: true,
+  },
   readLong: { title: '64 readers of long streams', operation: 'read', data: 'long', clients: CLIENTS, lines: 1 },
   readManyLong: {
     title: '64 readers of many long streams',
@@ -199,4 +206,15 @@ export interface PeersRun {
   readonly syncDelayMs?: number;
   /** Ours first. */
   readonly systems: readonly SystemResult[];
+  /** The runs with a sync delay that `--into` has added to this one, by ascending delay. */
+  readonly slowerDisks?: readonly PeersRun[];
+}
+
+/** Returns the comparison with a run on a slower disk, which replaces an earlier run with the same delay. */
+export function withSlowerDisk(comparison: PeersRun, slower: PeersRun): PeersRun {
+  if (comparison.syncDelayMs !== undefined || slower.syncDelayMs === undefined)
+    throw new Error('--into adds a run with a sync delay to a comparison without one');
+  const others = (comparison.slowerDisks ?? []).filter(({ syncDelayMs }) => syncDelayMs !== slower.syncDelayMs);
+  const slowerDisks = [...others, slower].toSorted((a, b) => (a.syncDelayMs ?? 0) - (b.syncDelayMs ?? 0));
+  return { ...comparison, slowerDisks };
 }

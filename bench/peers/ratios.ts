@@ -50,6 +50,7 @@ export const PEER_ROWS: readonly PeerRow[] = [
   { ...library('read', 'read', `\`read({ stream })\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.2 },
   library('read-unconfirmed', 'readUnconfirmed', `The same with \`linearizable: false\` ${BATCHED}`),
   library('read-one', 'readOne', '`read({ stream })`, one caller, p50'),
+  library('read-one-unconfirmed', 'readOneUnconfirmed', 'The same with `linearizable: false`, p50'),
   library('read-long', 'readLong', `\`read({ stream })\` of 200 events, 64 callers ${BATCHED}`),
   library('read-many-long', 'readManyLong', `The same from ten times the streams ${BATCHED}`),
   { ...library('update', 'update', `\`update()\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.5 },
@@ -70,12 +71,12 @@ const LARGE_ROW: PeerRow = {
   isLarge: true,
 };
 
-/** HTTP and the client library do about the same in these. */
-const NOT_IN_DOCS = ['bulk-http', 'append-one-http'];
+/** HTTP and the client library do about the same in the first two. The docs give the third in their text. */
+const NOT_IN_DOCS = ['bulk-http', 'append-one-http', 'read-one-unconfirmed'];
 /** Of the rows with independent arrivals, these are also shown without a slower disk. */
 const EVERYDAY_ROWS = ['append-300', 'append-300-p99'];
 
-/** The rows that the performance page shows for a run with or without a sync delay. */
+/** The rows that the docs show for a run with or without a sync delay. */
 export function publishedRows(isDelayed: boolean): PeerRow[] {
   return PEER_ROWS.filter((row) => {
     if (NOT_IN_DOCS.includes(row.id)) return false;

@@ -70,10 +70,18 @@ export function ratiosTable(run: PeersRun, rows: readonly PeerRow[]): string {
   return tableLines(['Measurement', 'replicated-log', plain, 'Speed', 'With ordered commits', 'Speed'], body);
 }
 
-/** Shows only the speeds, because figures would invite a comparison with those of another run. */
-export function speedsTable(run: PeersRun, rows: readonly PeerRow[]): string {
-  const body = rows.map((row) => [row.title, ...comparisonOf(run, row).baselines.map(({ speed }) => speed)]);
-  return tableLines(['Measurement', 'Speed against the plain table', 'Against ordered commits'], body);
+/**
+ * Shows the runs on slower disks side by side. It has only the speeds, because figures would invite a
+ * comparison between the runs.
+ */
+export function speedsTable(runs: readonly PeersRun[], rows: readonly PeerRow[]): string {
+  const speedsOf = (row: PeerRow, baseline: number): string[] =>
+    runs.map((run) => comparisonOf(run, row).baselines[baseline]?.speed ?? '');
+  const head = ['Plain table', 'Ordered commits'].flatMap((name) =>
+    runs.map(({ syncDelayMs }) => `${name}, ${syncDelayMs} ms`),
+  );
+  const body = rows.map((row) => [row.title, ...speedsOf(row, 0), ...speedsOf(row, 1)]);
+  return tableLines(['Speed against', ...head], body);
 }
 
 /** The cells of one row. Those of a baseline are empty if it was not measured. */

@@ -1,14 +1,14 @@
 /**
- * Writes a run into the blocks of docs/performance.md. The comparison with peers, the host outages and the
- * rows that answer a user's question each have a block. The other rows guard against regressions. They appear
- * only in the terminal report, as do targets and the details of each round.
+ * Writes a run into the blocks of two pages: docs/performance.md has the figures that a user decides by, and
+ * bench/README.md has the method and the further figures. The rows without a block guard against regressions.
+ * They appear only in the terminal report, as do targets and the details of each round.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { putBetween } from '#tools/page';
 import { type HostsRun, hostsSummary } from '../hosts/report';
 import type { PeersRun } from '../peers/peer';
-import { BASELINE, publishedRows, ratiosOf } from '../peers/ratios';
+import { BASELINE, type PeerRow, publishedRows, ratiosOf } from '../peers/ratios';
 import {
   BATCHING_NOTE,
   followedTables,
@@ -25,47 +25,60 @@ import type { RowResult } from '../row';
 import { comparisonChart } from './comparison-chart';
 import { type Run, shown, tableLines } from './report';
 
+/** A generated part of a page. */
+interface Place {
+  /** Relative to the root of the checkout. */
+  readonly page: string;
+  /** The comments that enclose it. */
+  readonly marks: readonly [string, string];
+}
+
 /** The block of one row. */
 interface Block {
   /** The row's name in `--rows`. */
   readonly row: string;
+  readonly page: string;
   /** Matches the ids of the row's results. */
   readonly ids: RegExp;
   readonly table: (results: readonly RowResult[]) => string;
 }
 
+const MANUAL = 'docs/performance.md';
+const README = 'bench/README.md';
+
 const BLOCKS: readonly Block[] = [
-  { row: 'failover-break', ids: /^failover-break-/, table: resultsTable },
-  { row: 'scale', ids: /^scale:/, table: scaleTable },
-  { row: 'catch-up', ids: /^catch-up/, table: resultsTable },
-  { row: 'backup', ids: /^(backup|restore)/, table: resultsTable },
-  { row: 'soak', ids: /^soak/, table: resultsTable },
-  { row: 'turns', ids: /^turns-/, table: worstTurnsTable },
+  { row: 'catch-up', page: MANUAL, ids: /^catch-up/, table: resultsTable },
+  { row: 'backup', page: MANUAL, ids: /^(backup|restore)/, table: resultsTable },
+  { row: 'failover-break', page: README, ids: /^failover-break-/, table: resultsTable },
+  { row: 'scale', page: README, ids: /^scale:/, table: scaleTable },
+  { row: 'soak', page: README, ids: /^soak/, table: resultsTable },
+  { row: 'turns', page: README, ids: /^turns-/, table: worstTurnsTable },
 ];
 
-const HOSTS_PLACE = placeOf('hosts', '--hosts …');
-const SYNC_PLACE = placeOf('sync', '--sync-delay …');
-const THREE_BROKERS_PLACE = placeOf('three-brokers', '--three-brokers …');
-const PEERS_PLACE = placeOf('peers', '--peers …');
+const PEERS_PLACE = placeOf(MANUAL, 'peers', '--peers …');
+const SYNC_PLACE = placeOf(MANUAL, 'sync', '--sync-delay …');
+const THREE_BROKERS_PLACE = placeOf(MANUAL, 'three-brokers', '--three-brokers …');
+const HOSTS_PLACE = placeOf(MANUAL, 'hosts', '--hosts …');
+const SYSTEMS_PLACE = placeOf(README, 'systems', '--peers …');
+const ARRIVALS_PLACE = placeOf(README, 'arrivals', '--sync-delay …');
 
 const TURNS_SHOWN = 3;
 
-/** Returns the comments that enclose a block of the page. */
-function placeOf(name: string, options: string): readonly [string, string] {
-  return [`<!-- ${name}: written by npm run bench -- ${options} --docs -->`, `<!-- /${name} -->`];
+function placeOf(page: string, name: string, options: string): Place {
+  return { page, marks: [`<!-- ${name}: written by npm run bench -- ${options} --docs -->`, `<!-- /${name} -->`] };
 }
 
 /**
  * Rewrites the block of each row that the run has measured.
  *
  * @param root of the checkout
- * @returns the results that the page has no block for
+ * @returns the results that have no block
  */
 export function writeDocs(run: Run, root: string): RowResult[] {
-  for (const { row, ids, table } of BLOCKS) {
+  for (const { row, page, ids, table } of BLOCKS) {
     const results = run.rows.filter(({ id }) => ids.test(id));
     if (results.length > 0)
-      replace(join(root, 'docs', 'performance.md'), placeOf(row, `--rows ${row}`), [factsOf(run), table(results)]);
+      write(root, placeOf(page, row, `--rows ${row}`), [cited(root, factsOf(run)), table(results)]);
   }
   return run.rows.filter(({ id }) => !BLOCKS.some(({ ids }) => ids.test(id)));
 }
@@ -90,44 +103,60 @@ function scaleTable(results: readonly RowResult[]): string {
 }
 
 /**
- * Writes the comparison and its chart, or the table of a run with a sync delay or with three brokers.
+ * Writes the comparison, with its slower disks and its chart, or else the table of a run with three brokers.
  *
  * @param root of the checkout
- * @throws Error if the run lacks a published row: a selection could hide a loss
+ * @throws Error if a run lacks a published row: a selection could hide a loss
  */
 export function writePeersDocs(run: PeersRun, root: string): void {
-  const page = join(root, 'docs', 'performance.md');
-  const facts = `${commitOf(run)}, ${peersFacts(run)}`;
-  const slowDiskPage = join(root, 'docs', 'slow-disk.md');
   const threeBrokers = threeBrokersTables(run);
-  if (threeBrokers.length > 0) return replace(slowDiskPage, THREE_BROKERS_PLACE, [facts, ...threeBrokers]);
-  const isDelayed = run.syncDelayMs !== undefined;
-  const [rows, measured] = [publishedRows(isDelayed), ratiosOf(run.systems)];
-  const missing = rows.filter(({ id }) => !measured.some((row) => row.id === id)).map(({ id }) => id);
-  if (missing.length > 0)
-    throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
-  if (isDelayed) return replace(slowDiskPage, SYNC_PLACE, [facts, speedsTable(run, rows)]);
+  if (threeBrokers.length > 0)
+    return write(root, THREE_BROKERS_PLACE, [cited(root, peersFactsOf(run)), ...threeBrokers]);
+  const { slowerDisks = [] } = run;
+  if (run.syncDelayMs !== undefined) throw new Error('the docs need a run with a sync delay --into the comparison');
+  for (const each of [run, ...slowerDisks]) requirePublishedRows(each);
   const systems = otherPeersOf(run);
   const others = systems.length === 0 ? [] : [peersTable({ ...run, systems })];
-  const rest = [BATCHING_NOTE, readsAndMemory(run), ...followedTables(run), ...others, peersNotes(run)];
-  replace(page, PEERS_PLACE, [facts, ratiosTable(run, rows), ...rest]);
+  const rest = [BATCHING_NOTE, readsAndMemory(run), ...followedTables(run), ...others];
+  write(root, PEERS_PLACE, [peersFactsOf(run), ratiosTable(run, publishedRows(false)), ...rest]);
+  write(root, SYSTEMS_PLACE, [peersNotes(run)]);
+  if (slowerDisks.length > 0) writeSlowerDisks(slowerDisks, root);
   mkdirSync(join(root, 'docs', 'images'), { recursive: true });
   writeFileSync(join(root, 'docs', 'images', 'comparison.svg'), comparisonChart(run));
 }
 
-/** @param root of the checkout */
-export function writeHostsDocs(run: HostsRun, root: string): void {
-  const parts = [factsOf(run), ...hostsSummary(run.rows)];
-  replace(join(root, 'docs', 'performance.md'), HOSTS_PLACE, parts);
+function requirePublishedRows({ syncDelayMs, systems }: PeersRun): void {
+  const measured = ratiosOf(systems).map(({ id }) => id);
+  const missing = publishedRows(syncDelayMs !== undefined).flatMap(({ id }) => (measured.includes(id) ? [] : id));
+  if (missing.length > 0)
+    throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
 }
 
-/** A block's facts become a comment if the comparison names the same commit and machine. */
-function replace(path: string, marks: readonly [string, string], [facts = '', ...rest]: readonly string[]): void {
+/** The manual gets the rows that its comparison has too, and the README gets the others and each run's facts. */
+function writeSlowerDisks(runs: readonly PeersRun[], root: string): void {
+  const isCompared = (row: PeerRow): boolean => publishedRows(false).includes(row);
+  const { manual = [], readme = [] } = Object.groupBy(publishedRows(true), (row) =>
+    isCompared(row) ? 'manual' : 'readme',
+  );
+  const setups = new Set(runs.map((run) => cited(root, `${setupOf(run)}.`)));
+  write(root, SYNC_PLACE, [...setups, speedsTable(runs, manual)]);
+  write(root, ARRIVALS_PLACE, [...runs.map(peersFactsOf), speedsTable(runs, readme)]);
+}
+
+/** @param root of the checkout */
+export function writeHostsDocs(run: HostsRun, root: string): void {
+  write(root, HOSTS_PLACE, [cited(root, factsOf(run)), ...hostsSummary(run.rows)]);
+}
+
+/** Returns a run's facts, as a comment if the comparison names the same commit and machine. */
+function cited(root: string, facts: string): string {
   const undated = (text: string): string => text.replace(/\d{4}-\d\d-\d\d/g, '');
-  const setup = undated(`${PEERS_PLACE[0]}\n\n${facts.split(';')[0]};`);
-  const isRepeated = marks !== PEERS_PLACE && undated(readFileSync(path, 'utf8')).includes(setup);
-  const parts = [isRepeated ? `<!-- ${facts} -->` : facts, ...rest];
-  putBetween(path, marks, `\n\n${parts.join('\n\n').replace(LONG_PROSE, wrapped)}\n\n`);
+  const setup = undated(`${PEERS_PLACE.marks[0]}\n\n${facts.replace(/;.*|\.$/s, '')};`);
+  return undated(readFileSync(join(root, MANUAL), 'utf8')).includes(setup) ? `<!-- ${facts} -->` : facts;
+}
+
+function write(root: string, { page, marks }: Place, parts: readonly string[]): void {
+  putBetween(join(root, page), marks, `\n\n${parts.join('\n\n').replace(LONG_PROSE, wrapped)}\n\n`);
 }
 
 /** A line over 110 columns that is neither a table row nor a picture. */
@@ -137,12 +166,20 @@ function wrapped(line: string): string {
   return (line.match(/\S.{0,99}(?= |$)|\S+/g) ?? []).join(line.startsWith('* ') ? '\n  ' : '\n');
 }
 
-function commitOf({ commit }: Pick<Run, 'commit'>): string {
+function setupOf({ commit, at, machine }: Pick<Run, 'commit' | 'at' | 'machine'>): string {
+  return `${commitOf(commit)}, ${at.slice(0, 10)}, ${machine}`;
+}
+
+function commitOf(commit: string | undefined): string {
   return commit === undefined ? 'Unknown commit' : `Commit ${commit}`;
 }
 
+function peersFactsOf(run: PeersRun): string {
+  return `${commitOf(run.commit)}, ${peersFacts(run)}`;
+}
+
 function factsOf(run: Run | HostsRun): string {
-  const { at, machine, broker, load, isQuick } = run;
-  const setup = `${commitOf(run)}, ${at.slice(0, 10)}, ${machine}; ${broker.split(',')[0]}.`;
-  return `${setup}\nSystem load was ${load[0]} before the ${isQuick ? 'quick run' : 'run'} and ${load[1]} after it.`;
+  const { broker, load, isQuick } = run;
+  const loads = `System load was ${load[0]} before the ${isQuick ? 'quick run' : 'run'} and ${load[1]} after it.`;
+  return `${setupOf(run)}; ${broker.split(',')[0]}.\n${loads}`;
 }

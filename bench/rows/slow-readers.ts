@@ -1,7 +1,7 @@
 /**
  * Measures what slow readers cost a fast reader, a small read and each other. Each scenario has a sole master
  * of its own. The kernel's buffers on loopback hide megabytes of a slow reader's backlog, so
- * docs/performance.md shows how to run the row with small ones.
+ * bench/README.md shows how to run the row with small ones.
  */
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';

@@ -106,7 +106,7 @@ const SETTLE_MS = 10_000;
 const SUPERVISOR_MS = 1_000;
 /** The time for which a healthy cluster is watched for needless elections. */
 const CALM_MS = 5_000;
-/** The pause of a busy master. It exceeds the longest event loop turns in docs/performance.md. */
+/** The pause of a busy master. It exceeds the longest event loop turns in bench/README.md. */
 const BUSY_PAUSE_MS = 600;
 /** The probability that a converged run goes on to fill the disks. Runs with in-memory stores never do. */
 const FULL_DISKS_SHARE = 0.25;

@@ -14,11 +14,8 @@ function figureAt(title, column) {
 
 const SOURCES = [
   [/([\d.]+) times as fast as a plain/, '`append()`, 64 callers', 3],
-  [/([\d.]+) times as fast as one whose/, '`append()`, 64 callers', 5],
   [/an append takes ([\d.]+) ms/, '`append()`, one caller', 1],
   [/([\d.]+) ms in PostgreSQL/, '`append()`, one caller', 2],
-  [/([\d.]+) ms in JetStream/, 'NATS JetStream', 2],
-  [/([\d.]+) ms in etcd/, 'etcd', 2],
 ];
 
 test.each(SOURCES)('the figure in %s comes from the row %s', (pattern, title, column) => {

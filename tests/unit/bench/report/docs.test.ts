@@ -1,13 +1,14 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeDocs } from '#bench/report/docs';
 
-const PAGE = readFileSync(join(__dirname, '../../../../docs/performance.md'), 'utf8');
+const PAGES = ['docs/performance.md', 'bench/README.md'];
+const ROOT = join(__dirname, '../../../..');
 const FACTS = { at: '2026-01-02T03:04Z', commit: 'abc1234', isQuick: true, machine: '2 cores', broker: 'RabbitMQ 4' };
 
 let root = '';
-const page = () => readFileSync(join(root, 'docs/performance.md'), 'utf8');
+const page = (from = root) => PAGES.map((path) => readFileSync(join(from, path), 'utf8')).join('');
 const write = (rows) => writeDocs({ ...FACTS, load: [0.1, 2], rows, series: [] }, root);
 const resultsOf = (ids) => ids.map((id) => ({ id, title: `row:${id}`, value: 1, unit: '/s' }));
 const blockOf = (name) => new RegExp(`<!-- ${name}:.*?-->(.*)<!-- /${name} `, 's').exec(page())[1].trim();
@@ -15,8 +16,7 @@ const idsIn = (name) => blockOf(name).match(/(?<=row:)[\w-]+/g);
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'rlog-bench-docs-'));
-  mkdirSync(join(root, 'docs'));
-  writeFileSync(join(root, 'docs/performance.md'), PAGE);
+  for (const path of PAGES) cpSync(join(ROOT, path), join(root, path));
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
@@ -35,7 +35,7 @@ test('the page gets the commit and the results, without targets or notes', () =>
 test('the rows that only guard against regressions are skipped and named, and leave the page as it is', () => {
   const ids = ['single', 'append-cpu-100', 'one-client', 'relay', 'lists-all', 'stall-appends', 'failover-pause-hung'];
   expect(write(resultsOf(ids)).map(({ id }) => id)).toEqual(ids);
-  expect(page()).toBe(PAGE);
+  expect(page()).toBe(page(ROOT));
 });
 
 test('a mixed run writes each row into its own block, and a later run keeps the other blocks', () => {

@@ -1,12 +1,12 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LARGE_LOG, ORDERED, type PeersRun, type RoundMeasured } from '#bench/peers/peer';
+import { LARGE_LOG, ORDERED, type PeersRun, type RoundMeasured, withSlowerDisk } from '#bench/peers/peer';
 import { writeHostsDocs, writePeersDocs } from '#bench/report/docs';
 import { ROOT } from '#tools/build';
 
-const PAGES = ['docs/performance.md', 'docs/slow-disk.md'];
-const BLOCK = /(?<=<!-- peers:.*?-->).*(?=<!-- \/peers )/s;
+const PAGES = ['docs/performance.md', 'bench/README.md'];
+const BLOCK = /(?<=<!-- (?:peers|systems):[^>]*>).*(?=<!-- \/(?:peers|systems) )/s;
 
 const access = (name: string, round: RoundMeasured) => ({ name, durable: 'synced', rounds: [round] });
 const OURS = {
@@ -71,7 +71,7 @@ function blocksOf(run: PeersRun): string[] {
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'rlog-bench-docs-'));
-  mkdirSync(join(root, 'docs'));
+  for (const folder of ['docs', 'bench']) mkdirSync(join(root, folder));
   for (const page of PAGES) copyFileSync(join(ROOT, page), join(root, page));
 });
 afterEach(() => rmSync(root, { recursive: true }));
@@ -128,9 +128,9 @@ test('the chart draws a bar for each system, in proportion to its figure', () =>
 
 test('long prose is wrapped, and loses no word', () => {
   const configuration = 'Several words. '.repeat(20).trim();
-  const [performance = ''] = blocksOf({ ...RUN, systems: [ours, { ...postgres, configuration }] });
-  expect(performance.split('\n').filter((line) => line.length > 110 && !line.startsWith('|'))).toEqual([]);
-  expect(performance.replace(/\s+/g, ' ')).toContain(configuration);
+  const [, systems = ''] = blocksOf({ ...RUN, systems: [ours, { ...postgres, configuration }] });
+  expect(systems.split('\n').filter((line) => line.length > 110)).toEqual([]);
+  expect(systems.replace(/\s+/g, ' ')).toContain(configuration);
 });
 
 test('a speed is the ratio of the medians, followed by its range over the rounds', () => {
@@ -145,18 +145,46 @@ test('a speed is the ratio of the medians, followed by its range over the rounds
   expect(blocksOf({ ...RUN, systems })[0]).toContain('| 600 reads/s | 400 | 1.50 (0.75–3.00) |');
 });
 
-test('a slower disk gets the speeds of the rows that sync, against both accesses of PostgreSQL', () => {
-  const withPaced = (system, p50, p99) => {
-    const paced = { at300: p50, 'at300 p99': p99, at1200: p50, 'at1200 p99': p99 };
-    return { ...system, accesses: system.accesses.map(({ name, rounds }) => access(name, { ...rounds[0], ...paced })) };
-  };
-  writePeersDocs(RUN, root);
-  writePeersDocs({ ...RUN, syncDelayMs: 1, systems: [withPaced(ours, 8, 20), withPaced(postgres, 4, 5)] }, root);
-  const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[1] ?? '')?.[0].replace(/ +/g, ' ');
-  expect(block).toContain('\n\nCommit abc1234');
-  expect(block).toContain('| HTTP appends at 300/s, p99 | 0.25 (0.25–0.25) | 0.25 (0.25–0.25) |');
-  expect(block).toContain('| `append()`, 64 callers † | 2.00 (2.00–2.00) | 8.00 (8.00–8.00) |');
-  expect(block).not.toContain('read(');
+describe('slower disks', () => {
+  const withFigures = (system, figures) => ({
+    ...system,
+    accesses: system.accesses.map(({ name, rounds }) => access(name, { ...rounds[0], ...figures })),
+  });
+  const paced = (p50, p99) => ({ at300: p50, 'at300 p99': p99, at1200: p50, 'at1200 p99': p99 });
+  const delayed = (syncDelayMs, single) => ({
+    ...RUN,
+    syncDelayMs,
+    systems: [withFigures(ours, { ...paced(8, 20), single }), withFigures(postgres, paced(4, 5))],
+  });
+  const blockOf = (name, page) =>
+    new RegExp(`<!-- ${name}:.*<!-- /${name} `, 's').exec(pages(root)[page])[0].replace(/ +/g, ' ');
+
+  test('share one table, in which a repeated delay replaces its earlier run', () => {
+    writePeersDocs([delayed(3, 9_000), delayed(1, 6_000), delayed(3, 2_000)].reduce(withSlowerDisk, RUN), root);
+    const block = blockOf('sync', 0).replace(/ \([\d.–]+\)/g, '');
+    expect(block).toContain('\n\n<!-- Commit abc1234, 2026-01-02, 2 cores. -->\n\n');
+    expect(block).toContain(
+      '| Plain table, 1 ms | Plain table, 3 ms | Ordered commits, 1 ms | Ordered commits, 3 ms |',
+    );
+    expect(block).toContain('| `append()`, 64 callers † | 1.50 | 0.50 | 6.00 | 2.00 |');
+    expect(block).not.toMatch(/read\(|1,200/);
+    expect(blockOf('arrivals', 1)).toContain('| HTTP appends at 1,200/s, p99 | 0.25 (0.25–0.25) |');
+  });
+
+  test('the chart shows the least delay beside the fast disk', () => {
+    writePeersDocs([delayed(3, 2_345), delayed(1, 6_789)].reduce(withSlowerDisk, RUN), root);
+    const chart = readFileSync(join(root, 'docs/images/comparison.svg'), 'utf8');
+    const heightOf = (label) => new RegExp(` y="([\\d.]+)"[^>]*>${label}<`).exec(chart)?.[1];
+    expect(chart).toContain('each sync takes 1 ms more');
+    expect([heightOf('6,789'), heightOf('2,345')]).toEqual([heightOf('8,000') ?? 'missing', undefined]);
+  });
+
+  test('are refused without a comparison, or if they lack a row, and no page changes', () => {
+    expect(() => writePeersDocs(delayed(1, 1), root)).toThrow('--into');
+    expect(() => withSlowerDisk(RUN, RUN)).toThrow('with a sync delay');
+    expect(() => writePeersDocs(withSlowerDisk(RUN, { ...RUN, syncDelayMs: 1 }), root)).toThrow('lacks http-300');
+    expect(pages(root)).toEqual(pages(ROOT));
+  });
 });
 
 test.each([
