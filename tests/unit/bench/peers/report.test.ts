@@ -65,7 +65,7 @@ describe('the rows of a comparison', () => {
   const idsOf = (rows, hasLargeLog = false) => peerRowsOf({ rows, hasLargeLog }).map(({ id }) => id);
 
   it('are those that are named; the large log brings the row that it is compared with', () => {
-    expect(idsOf([])).toHaveLength(23);
+    expect(idsOf([])).toHaveLength(24);
     expect(idsOf(['bulk-http', 'update'])).toEqual(['update', 'bulk-http']);
     expect(idsOf(['update'], true)).toEqual(['read', 'update', 'read-large']);
   });
