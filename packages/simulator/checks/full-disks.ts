@@ -21,7 +21,7 @@ const FILL_MS = 3_000;
  * for a refused batch can take another five.
  */
 const RECOVERY_MS = 20_000;
-/** The longest time for which a candidate without progress keeps the lock. */
+/** The longest time for which a candidate may keep the lock without progress, as the manual states it. */
 const LOCK_YIELD_MS = 20_000;
 const TRIM_EVERY_MS = 1_000;
 
@@ -59,8 +59,9 @@ export class FullDisks {
     yield world.now + STEP_MS;
     if (victim !== null && down === null) world.start(victim);
     const { isPromotable = false, masters } = world.options;
-    // A standby takes the lock of a killed master, and keeps it for a while even if it cannot be elected.
-    const standbys = isPromotable || victim !== master.node ? 0 : masters.length - 1;
+    // A standby takes the lock of a killed master. If that master is the only voter, the standby cannot be
+    // elected, and the recovery begins only when it releases the lock.
+    const standbys = !isPromotable && victim === master.node && voters.length === 1 ? masters.length - 1 : 0;
     yield* this.recover(down === null ? 'all' : 'majority', RECOVERY_MS + standbys * LOCK_YIELD_MS);
     for (const node of small) world.diskOf(node).size = null;
     if (down !== null) world.start(down);
