@@ -1,6 +1,6 @@
 /**
- * Draws the comparison with other systems as one SVG: a panel of bars for each load, with the fast disk on the
- * left and a slower one on the right. Reads do not sync, and follow in a band of their own. The chart has a
+ * Draws the comparison with other systems as one SVG: a panel of bars for each load, with the fast disk on
+ * the left and a slower one on the right. Reads do not sync, and follow in a band of their own. The chart has a
  * background and follows the reader's colour scheme, so it is legible on any page.
  */
 import { type AccessResult, type LoadName, ORDERED, type PeersRun } from '../peers/peer';

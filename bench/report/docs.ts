@@ -132,7 +132,7 @@ function requirePublishedRows({ syncDelayMs, systems }: PeersRun): void {
     throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
 }
 
-/** The manual gets the rows that its comparison has too, and the README gets the others and each run's facts. */
+/** The manual gets the rows of its comparison, and the README gets the others and each run's facts. */
 function writeSlowerDisks(runs: readonly PeersRun[], root: string): void {
   const isCompared = (row: PeerRow): boolean => publishedRows(false).includes(row);
   const { manual = [], readme = [] } = Object.groupBy(publishedRows(true), (row) =>
