@@ -32,3 +32,7 @@ test('every table of the performance page comes from the same commit', () => {
   const commits = pageAt('docs/performance.md').match(/\bCommit [^,]+/g);
   expect([...new Set(commits)]).toEqual([expect.stringMatching(/^Commit [0-9a-f]{8}$/)]);
 });
+
+test('the chart has a slow disk, which a comparison without the later runs would leave out', () => {
+  expect(pageAt('docs/images/comparison.svg')).toContain('each sync takes 1 ms more');
+});
