@@ -60,6 +60,7 @@ export async function whyNoContainer(options: DockerOptions): Promise<string | u
   }
   log(`a Docker engine answers; pulling ${IMAGE}`);
   const failure = await pullImage(options);
+  if (failure) log(`the pull failed, continuing without Docker: ${failure}`);
   return failure && `${IMAGE} cannot be pulled: ${failure}`;
 }
 

@@ -73,6 +73,11 @@ describe('looking for Docker', () => {
     ]);
   });
 
+  it('says why a pull that it announced has failed', async () => {
+    const { lines } = await lookAt('[ "$1" = pull ] || exit 0; echo "manifest unknown" >&2; exit 1');
+    expect(lines.at(-1)).toBe('the pull failed, continuing without Docker: manifest unknown');
+  });
+
   it('says that there is none where the command is missing', async () => {
     const refusal = whyNoContainer({ env: { PATH: '/nonexistent' }, log: () => undefined });
     await expect(refusal).resolves.toBe('not installed');
