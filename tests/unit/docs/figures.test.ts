@@ -16,6 +16,8 @@ const SOURCES = [
   [/([\d.]+) times as fast as a plain/, '`append()`, 64 callers', 3],
   [/an append takes ([\d.]+) ms/, '`append()`, one caller', 1],
   [/([\d.]+) ms in PostgreSQL/, '`append()`, one caller', 2],
+  [/confirms, takes ([\d.]+) ms/, '`read({ stream })`, one caller', 1],
+  [/against ([\d.]+) ms\./, '`read({ stream })`, one caller', 2],
 ];
 
 test.each(SOURCES)('the figure in %s comes from the row %s', (pattern, title, column) => {
