@@ -57,7 +57,7 @@ function whyRefused({ reason, missing, detail }: Closed, { quorum }: ClusterView
   // The quorum also fails if enough nodes are up, but too few of them have a vote.
   const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;
   const lacksNodes = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
-  return lacksNodes ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Only stale reads work.` : detail;
+  return lacksNodes ? `Too few nodes are up without ${list(missing.map(nodeLabel))}. Stale reads work.` : detail;
 }
 
 /** Returns what is wrong with a log that accepts appends, or null if nothing is. */

@@ -28,7 +28,7 @@ test.each([
     'a majority is missing',
     { closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-1', 'secondary-2'] } },
     'No appends accepted',
-    'Too few nodes are up without secondary-1 and secondary-2. Only stale reads work.',
+    'Too few nodes are up without secondary-1 and secondary-2. Stale reads work.',
   ],
   [
     'enough nodes are up, but with new stores',
@@ -46,7 +46,7 @@ test.each([
       closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-2', 'secondary-3'] },
     },
     'No appends accepted',
-    'Too few nodes are up without secondary-2 and secondary-3. Only stale reads work.',
+    'Too few nodes are up without secondary-2 and secondary-3. Stale reads work.',
   ],
   [
     'all nodes are up, but the master calls the log degraded',
@@ -82,6 +82,6 @@ test('after a failover, the node named master is not taken for the role', () => 
   expect(headline(view).reason).toBe('Node "master" is stopped. Appends that need every node wait.');
   const closed = { reason: 'no-quorum', detail: 'Long.', missing: ['master', 'secondary-2'] };
   expect(headline({ ...view, closed }).reason).toBe(
-    'Too few nodes are up without node "master" and secondary-2. Only stale reads work.',
+    'Too few nodes are up without node "master" and secondary-2. Stale reads work.',
   );
 });
