@@ -121,9 +121,12 @@ describe('those who wait', () => {
       asked.push(timeoutMs);
       return { outcome: 'acknowledged', seq, w: 3, acks: [] };
     };
+    // The route subtracts the time that it has spent.
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(0);
     await service.ask({ path: '/messages/1/replication?w=3' });
     await service.ask({ path: '/messages/1/replication?timeoutMs=3600000' });
     await service.ask({ path: '/messages/1/replication?timeoutMs=7' });
+    clock.mockRestore();
     expect(asked).toEqual([50, 50, 7]);
   });
 

@@ -47,7 +47,10 @@ describe('the replication of one entry', () => {
     ['timeoutMs=0', { writeConcern: 'all', timeoutMs: 0 }],
   ])('?%s waits for %j', async (query, expected) => {
     answering(held);
+    // The route subtracts the time that it has spent.
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(0);
     const answer = await get(`/messages/3/replication?${query}`);
+    clock.mockRestore();
     expect(answer.status).toBe(200);
     expect(answer.json()).toMatchObject({ seq: 3, w: 2 });
     expect(asked).toEqual([{ seq: 3, ...expected }]);
