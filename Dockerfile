@@ -63,7 +63,7 @@ ENTRYPOINT ["tini", "--", "replicated-log"]
 CMD ["master"]
 
 # The version of package.json (a test compares them), and the commit that was built.
-ARG VERSION=0.10.0
+ARG VERSION=0.11.0-dev
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="replicated-log" \
       org.opencontainers.image.description="A totally ordered, replicated log in front of RabbitMQ: a master or a secondary of it" \

@@ -136,7 +136,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     readings: async () => secondaryReadings({ view, broker: broker.status(), batches: driver.batches }),
     masterUrl: () => {
       const leader = view.leaderAt(performance.now());
-      return redirectBaseOf(leader && { ...leader, checkedLog: view.checkedLog });
+      return redirectBaseOf(leader && { ...leader, log: view.masterLog });
     },
     leader: () => view.leaderAt(performance.now()),
     eligibility: () => view.eligibility,

@@ -6,7 +6,7 @@
  * - A node that passes a request on sends the header `Rlog-Log`. So does the client library, at an address
  *   that it knows only from a redirect.
  * - A redirect can carry nothing but a URL, so it puts `/in-log/ID` before the path. A query parameter would
- *   not do, because the client of 0.9.0 follows only a `Location` that ends with its own path and query.
+ *   not do, because the client library follows only a `Location` that ends with its own path and query.
  */
 import type { Context } from 'koa';
 import { type Identity, logIdOf } from '#protocol/identity';
@@ -23,14 +23,14 @@ const TRAILING_LOG = /\/in-log\/\w+$/;
 /** A master as it has announced itself. */
 interface Announced {
   readonly httpUrl: string;
-  /** The master's log, if the master serves the prefix. A master of 0.9.0 would answer 404. */
-  readonly checkedLog?: Identity | undefined;
+  /** The log that the master leads, or null if its messages name none. */
+  readonly log: Identity | null;
 }
 
 /** Returns the base URL for redirects to this master, or null if there is no master. */
 export function redirectBaseOf(master: Announced | null): string | null {
-  if (master?.checkedLog === undefined) return master?.httpUrl ?? null;
-  return `${master.httpUrl.replace(/\/$/, '')}${PREFIX}${logIdOf(master.checkedLog)}`;
+  if (master === null || master.log === null) return master?.httpUrl ?? null;
+  return `${master.httpUrl.replace(/\/$/, '')}${PREFIX}${logIdOf(master.log)}`;
 }
 
 /** Returns the node's own address in a result of `redirectBaseOf`. */

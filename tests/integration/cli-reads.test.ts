@@ -5,9 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
-import { buildNodesOf } from '#tests/support/real/release-build';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
-import { needing } from '#tests/support/requirements';
 import { type Ran, runRlog, type World } from '#tests/support/run-rlog';
 
 const STREAM = 'order-1';
@@ -89,11 +87,6 @@ async function readsBeforeAndAfterCrash(cluster: RealCluster): Promise<void> {
 }
 
 it('a secondary passes reads on, and serves them itself only if asked', onCluster({}, readsBeforeAndAfterCrash));
-
-needing('the full Git history')('nodes of 0.9.0 serve the same reads', () => {
-  const dist = buildNodesOf('816ffadd');
-  return onCluster({ distOf: () => dist }, readsBeforeAndAfterCrash)();
-});
 
 it(
   'a stream is not reported as absent after a fixed master has crashed right after its receipt',

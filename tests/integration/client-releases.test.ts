@@ -1,30 +1,25 @@
-/** The manual's main calls between this checkout and a real build of 0.9.0, in both directions. */
+/** The manual's main calls between this checkout and a real build of the last release, in both directions. */
 import { RlogClient } from '#client/index';
 import { getRlogEventStore } from '#emmett/event-store';
 import { checks } from '#tests/support/client/checks';
 import { filters } from '#tests/support/client/filters';
-import { all, copyTo, messagesOf, SUM, type Target, toolsFor } from '#tests/support/client/target';
+import { all, copyTo, SUM, type Target, toolsFor } from '#tests/support/client/target';
 import { onCluster, RealCluster } from '#tests/support/real/cluster';
-import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
+import { buildClientBeside, buildNodesOf, LAST_RELEASE } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 
 const it = needing('the full Git history');
 
-let built = '';
-function formerNodes() {
-  built ||= buildNodesOf('816ffadd');
-  return built;
-}
-
+const formerNodes = () => buildNodesOf(LAST_RELEASE);
 const currentClient = () => RlogClient;
 const formerClient = () => buildClientBeside(formerNodes());
 const adding = (...streams: string[]) => ({ ...SUM, streams, decide: () => [{ stream: streams[0], message: '1' }] });
 
 needing('the full Git history', describe).each([
-  ['this client at nodes of 0.9.0', currentClient, ['master', 'secondary-1']],
-  ['this client at a master of 0.9.0 and a new secondary', currentClient, ['master']],
-  ['this client at a new master and a secondary of 0.9.0', currentClient, ['secondary-1']],
-  ['the client of 0.9.0 at new nodes', formerClient, []],
+  ['this client at nodes of 0.10.0', currentClient, ['master', 'secondary-1']],
+  ['this client at a master of 0.10.0 and a new secondary', currentClient, ['master']],
+  ['this client at a new master and a secondary of 0.10.0', currentClient, ['secondary-1']],
+  ['the client of 0.10.0 at new nodes', formerClient, []],
 ])('%s', (_, classOf, formerIds: string[]) => {
   const target = {} as Target;
   const { fill, stored, running } = toolsFor(target);
@@ -42,6 +37,12 @@ needing('the full Git history', describe).each([
 
   describe('a check', () => checks(target));
   describe('filters', () => filters(target));
+
+  it("names the log in a secondary's redirect", async () => {
+    const { log } = await cluster.master.health();
+    const answer = await cluster.node('secondary-1').post({ message: 'redirected' });
+    expect(answer.headers.location).toBe(`${cluster.master.url}/in-log/${log}/messages`);
+  });
 
   it('appends in call order, once for each id, and only if the condition holds', async () => {
     const { log } = target;
@@ -120,12 +121,9 @@ needing('the full Git history', describe).each([
   });
 });
 
-it.each([
-  ['this client', 'Rlog-Holds', currentClient, formerNodes],
-  ['the client of 0.9.0', 'Last-Event-ID', formerClient, () => null],
-])('in a browser, %s sends %s, so that a replaced log refuses its update', (_, header, classOf, distOf) =>
-  onCluster({ secondaries: [], distOf }, (original) =>
-    onCluster({ secondaries: [], distOf }, async (replacement) => {
+test('in a browser, the client sends Rlog-Holds, so that a replaced log refuses its update', () =>
+  onCluster({ secondaries: [] }, (original) =>
+    onCluster({ secondaries: [] }, async (replacement) => {
       // Both logs have the same seqs, epochs and versions, so only the token tells them apart.
       const masters = await Promise.all([original.start(), replacement.start()]);
       for (const master of masters) await master.post({ stream: 'sum', message: '1' });
@@ -139,37 +137,14 @@ it.each([
         url = replacement.master.url;
         return [{ message: '2' }];
       };
-      const log = new (classOf())({ urls: ['http://log'], fetch: link });
+      const log = new RlogClient({ urls: ['http://log'], fetch: link });
       Object.assign(globalThis, { location: {}, origin: 'http://page' });
       try {
         await expect(log.update({ ...adding('sum'), decide })).rejects.toMatchObject({ kind: 'other-history' });
       } finally {
         for (const name of ['location', 'origin']) delete globalThis[name];
       }
-      expect(sent.filter((name) => /holds|last-event/i.test(name))).toEqual([header]);
+      expect(sent.filter((name) => /holds|last-event/i.test(name))).toEqual(['Rlog-Holds']);
       expect(await replacement.master.messages()).toEqual(['1']);
     })(),
-  )(),
-);
-
-it(
-  'a master of 0.9.0 with a log of format 2 takes plain appends, and its refusal of streams is final',
-  onCluster({ secondaries: [], env: { LOG_FORMAT: '2' }, distOf: formerNodes }, async (cluster) => {
-    const master = await cluster.start();
-    const { detail } = (await master.post({ stream: 's', message: 'x' })).json();
-    const refusal = { name: 'RefusedError', kind: 'not-upgraded', stored: false, problem: { detail } };
-    // A call that retried would outlast the test.
-    const log = new RlogClient({ urls: [master.url], retryMs: 3_600_000 });
-    await Promise.all([log.append('a'), log.appendMany(['b', 'c'])]);
-    for (const call of [
-      () => log.append('x', { stream: 's' }),
-      () => log.appendMany(['x', { type: 't', message: 'x' }]),
-      () => log.writer().appendEach([{ stream: 's', message: 'x' }]),
-      () => log.update(adding('s')),
-      () => getRlogEventStore(log).appendToStream('s', [{ type: 'Added', data: {} }]),
-    ])
-      await expect(call()).rejects.toMatchObject(refusal);
-    await expect(log.consume('copier', copyTo('out')).done).rejects.toThrow(detail);
-    expect(messagesOf(await all(log.read()))).toEqual([...'abc']);
-  }),
-);
+  )());

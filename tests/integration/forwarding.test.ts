@@ -6,8 +6,6 @@ import { promisify } from 'node:util';
 import { RlogClient } from '#client/index';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
-import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
-import { needing } from '#tests/support/requirements';
 
 const FORWARDING = { FORWARD_TO_MASTER: 'true' };
 const ALL_PROMOTABLE = { ...FORWARDING, PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
@@ -49,10 +47,9 @@ test(
   }),
 );
 
-needing('the full Git history')('a master of 0.9.0 serves forwarded clients of both releases, and a long wait', () => {
-  const former = buildNodesOf('816ffadd');
-  const FormerClient = buildClientBeside(former);
-  return onCluster({ env: FORWARDING, distOf: (id) => (id === 'master' ? former : null) }, async (cluster) => {
+test(
+  'a secondary forwards concurrent appends in order, and a long wait, and so does a standby',
+  onCluster({ env: FORWARDING }, async (cluster) => {
     const master = await cluster.start();
     const [forwarder, slow] = cluster.secondaryIds.map((id) => cluster.node(id));
     await appendAt(forwarder, 'first');
@@ -61,15 +58,11 @@ needing('the full Git history')('a master of 0.9.0 serves forwarded clients of b
     const waiting = forwarder.post({ message: 'slow', w: 'all', timeoutMs: 6_500 });
     await forwarder.untilShows(['first', 'slow']);
 
-    const expected = ['first', 'slow'];
-    for (const Client of [FormerClient, RlogClient]) {
-      const client = new Client({ urls: [forwarder.url] });
-      // Large enough for several concurrent requests.
-      const texts = Array.from({ length: 60 }, (_, at) => `${expected.length + at}`.padEnd(50_000));
-      await Promise.all(texts.map((text) => client.append(text, { w: 2 })));
-      expected.push(...texts);
-    }
-    expect((await master.messages()).map((text) => text.trim())).toEqual(expected.map((text) => text.trim()));
+    // Large enough for several concurrent requests.
+    const texts = Array.from({ length: 60 }, (_, at) => `${at}`);
+    const forwarded = new RlogClient({ urls: [forwarder.url] });
+    await Promise.all(texts.map((text) => forwarded.append(text.padEnd(50_000), { w: 2 })));
+    expect((await master.messages()).map((text) => text.trim())).toEqual(['first', 'slow', ...texts]);
 
     const asked = [];
     const spy = (url, options) => {
@@ -85,8 +78,8 @@ needing('the full Git history')('a master of 0.9.0 serves forwarded clients of b
       expect((await standby.post({ message: 'm', w: 1 })).status).toBe(201),
     );
     expect((await waiting).json()).toMatchObject({ type: '/problems/write-concern-timeout', stored: true });
-  })();
-});
+  }),
+);
 
 testWithRequests(
   'the Python example appends, tails and consumes with a token while the master is killed',

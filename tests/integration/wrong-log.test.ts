@@ -5,21 +5,13 @@
 import { RlogClient } from '#client/client';
 import { eventually } from '../support/eventually';
 import { onCluster, onShared, RealCluster } from '../support/real/cluster';
-import { buildClientBeside, buildNodesOf } from '../support/real/release-build';
-import { needing } from '../support/requirements';
 import { runRlog } from '../support/run-rlog';
 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
-const withHistory = needing('the full Git history');
 
 let local: RealCluster;
 let remote: RealCluster;
 let ids: Record<string, string>;
-let former = '';
-const formerBuild = () => {
-  former ||= buildNodesOf('816ffadd');
-  return former;
-};
 
 beforeAll(async () => {
   local = new RealCluster({ secondaries: ['secondary-1'] });
@@ -88,15 +80,12 @@ it.each([
   }),
 );
 
-async function expectRefusals(Client) {
-  const client = new Client({ urls: [remote.node('secondary-1').url], retryMs: 1_000 });
+it('the client names both logs', async () => {
+  const client = new RlogClient({ urls: [remote.node('secondary-1').url], retryMs: 1_000 });
   // A later call may start at the address to which an earlier one was redirected.
   for (const _ of [1, 2])
     await expect(client.append('theirs')).rejects.toMatchObject({ message: namesBoth(), stored: false });
-}
-
-it('the client names both logs', () => expectRefusals(RlogClient));
-withHistory('so does the client of 0.9.0', () => expectRefusals(buildClientBeside(formerBuild())));
+});
 
 it.each([
   ['secondary-1', 'append theirs'],
@@ -112,49 +101,23 @@ it.each([
 );
 
 describe('where the address is right', () => {
-  async function expectAppends(cluster, Client) {
-    await cluster.start();
-    const { url } = cluster.node('secondary-1');
-    const client = new Client({ urls: [url] });
-    expect([(await client.append('1')).seq, (await client.append('2')).seq]).toEqual([1, 2]);
-    expect(await client.members()).toHaveLength(2);
-    for (const path of ['/messages', '/nodes/secondary-2/messages']) {
-      const body = JSON.stringify({ message: path });
-      await eventually(`${path} takes an append`, async () =>
-        expect((await fetch(url + path, { method: 'POST', headers: JSON_TYPE, body })).status).toBe(201),
-      );
-    }
-    expect(await cluster.agreed(4)).toHaveLength(4);
-  }
-
   it(
     'redirects are followed',
-    onCluster({}, (cluster) => expectAppends(cluster, RlogClient)),
+    onCluster({}, async (cluster) => {
+      await cluster.start();
+      const { url } = cluster.node('secondary-1');
+      const client = new RlogClient({ urls: [url] });
+      expect([(await client.append('1')).seq, (await client.append('2')).seq]).toEqual([1, 2]);
+      expect(await client.members()).toHaveLength(2);
+      for (const path of ['/messages', '/nodes/secondary-2/messages']) {
+        const body = JSON.stringify({ message: path });
+        await eventually(`${path} takes an append`, async () =>
+          expect((await fetch(url + path, { method: 'POST', headers: JSON_TYPE, body })).status).toBe(201),
+        );
+      }
+      expect(await cluster.agreed(4)).toHaveLength(4);
+    }),
   );
-
-  withHistory(
-    'the client of 0.9.0 follows them',
-    onCluster({}, (cluster) => expectAppends(cluster, buildClientBeside(formerBuild()))),
-  );
-
-  withHistory.each(['master', 'secondary-1'])('they are followed while only %s runs 0.9.0', (old) =>
-    onCluster({ distOf: (id) => (id === old ? formerBuild() : null) }, (cluster) =>
-      expectAppends(cluster, RlogClient),
-    )(),
-  );
-
-  withHistory('a client that has cached the master outlives its rollback to 0.9.0', () => {
-    let isRolledBack = false;
-    return onCluster({ distOf: () => (isRolledBack ? formerBuild() : null) }, async (cluster) => {
-      const { url } = await cluster.start();
-      const client = new RlogClient({ urls: [cluster.node('secondary-1').url] });
-      await client.append('before');
-      await cluster.master.stop();
-      isRolledBack = true;
-      await cluster.ready(await cluster.startMaster({ HTTP_PORT: new URL(url).port }));
-      expect(await client.append('after')).toMatchObject({ seq: 2 });
-    })();
-  });
 
   it(
     'a client that has cached the master finds a new log at the same addresses',

@@ -129,12 +129,8 @@ export async function keptInput(log: RlogClient, name: string): Promise<Input | 
 /** `log.consumers()` is not used, because it fails if the list is incomplete, even if it has this name. */
 async function listedConsumer(log: RlogClient, name: string): Promise<ConsumerInfo | null> {
   try {
-    const path = '/consumers?linearizable=true';
-    const listed = await log.call<ConsumerInfo[]>('GET', `${path}&name=${encodeURIComponent(name)}`).catch((error) => {
-      // A master of 0.9.0 does not know `name`.
-      if (isRefusal(error, 'invalid-request')) return log.call<ConsumerInfo[]>('GET', path);
-      throw error;
-    });
+    const path = `/consumers?linearizable=true&name=${encodeURIComponent(name)}`;
+    const listed = await log.call<ConsumerInfo[]>('GET', path);
     return listed.find((each) => each.name === name) ?? null;
   } catch (error) {
     if (isRefusal(error, 'not-permitted')) return null;

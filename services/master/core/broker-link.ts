@@ -17,8 +17,6 @@ export interface LockOwner {
   readonly httpUrl: string;
   /** The log that this other master leads, or null if its messages name none. */
   readonly log: Identity | null;
-  /** That master's log, if it refuses HTTP requests that are meant for another log. */
-  readonly checkedLog?: Identity | undefined;
   /** True if every node of that log is promotable. Otherwise the nodes have fixed roles. */
   readonly isAllPromotable?: true | undefined;
 }

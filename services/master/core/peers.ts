@@ -176,8 +176,7 @@ function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: 
   // A standby with a fixed role never leads a log whose nodes are all promotable, so the operator is told.
   if (isAllPromotable && broker.owner?.isAllPromotable !== true && settings.promotable !== true)
     step.out.push(trace('error', 'standby.useless', { peer: node }));
-  const checked = message.checksLog && log !== null ? { checkedLog: log } : {};
-  broker.recordOwner({ node, httpUrl, log, ...checked, ...(isAllPromotable && { isAllPromotable }) });
+  broker.recordOwner({ node, httpUrl, log, ...(isAllPromotable && { isAllPromotable }) });
   if (log === null || log !== state.log.outline.identity || log !== hardState.identity) return;
   // A standby does not replicate, but it may hold entries from its time as the leader. It must trim and purge
   // those entries too.

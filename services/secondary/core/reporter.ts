@@ -43,11 +43,11 @@ export class Reporter {
   ) {}
 
   /** The capabilities that a vote reports. Joins and heartbeats report these and more (`allAbilities`). */
-  get voteAbilities(): Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> {
-    return this.parts.promotable && this.hasSpace ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
+  get voteAbilities(): Pick<MessageOf<'vote'>, 'canLead'> {
+    return this.parts.promotable && this.hasSpace ? { canLead: true } : {};
   }
 
-  private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
+  private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsTrims' | 'storeKind'> {
     // `knowsTrims` says that this node can follow a trimmed log. That may take a snapshot, which a memory
     // store cannot install.
     return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.voteAbilities };

@@ -149,9 +149,9 @@ export class SecondaryView {
     return this.parts.master.httpUrl;
   }
 
-  /** The master's log, if the master refuses HTTP requests that are meant for another log. */
-  get checkedLog(): Identity | undefined {
-    return this.parts.master.checkedLog;
+  /** The master's log as last announced, or null if no master is known. */
+  get masterLog(): Identity | null {
+    return this.parts.master.log;
   }
 
   /**

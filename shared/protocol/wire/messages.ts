@@ -55,8 +55,6 @@ const storeKind = z.enum(['disk', 'memory']);
 const canLead = z.literal(true).optional();
 /** Present if the sender can follow a trimmed log, which takes a store that can install a snapshot. */
 const knowsTrims = z.literal(true).optional();
-/** Always sent, and read only by a master of 0.9.0, which takes a member without it out of the quorum. */
-const knowsStreams = z.literal(true).optional();
 /** The seq of the first entry that the sender retains. It is absent if that is 1. */
 const first = uint.optional();
 /**
@@ -121,10 +119,9 @@ export const wireSchemas = {
     storeKind: storeKind.optional(),
     canLead,
     knowsTrims,
-    knowsStreams,
   }),
   /** secondary → replies, at start, after each reconnect and when a new epoch is announced. */
-  join: z.object({ ...sender, ...end, node, store, storeKind, httpUrl, canLead, knowsTrims, knowsStreams }),
+  join: z.object({ ...sender, ...end, node, store, storeKind, httpUrl, canLead, knowsTrims }),
   /**
    * secondary → replies, on a graceful shutdown. The node counts as Unhealthy at once, but stays a member.
    */
@@ -216,7 +213,10 @@ export const wireSchemas = {
     /** The nodes that an operator has removed. They learn of their removal from this field. */
     removed: z.array(node).max(REMOVED_MAX),
     httpUrl,
-    /** Present if the master serves the paths below `/in-log/ID` (shared/http/expected-log.ts). */
+    /**
+     * Always sent, and read only by a node of 0.10.0. Without it, that node's redirects would not name the
+     * log (shared/http/expected-log.ts).
+     */
     checksLog: z.literal(true).optional(),
     /** Running CRC-32 of the records' bytes up to `headIndex`, where it is known. */
     checksum: uint.optional(),
@@ -279,7 +279,6 @@ export const wireSchemas = {
     first,
     lastInput,
     canLead,
-    knowsStreams,
   }),
   /**
    * master → one secondary. The secondary has come back with fewer records than it had acked, so it must take

@@ -15,8 +15,8 @@ test.each(RECORDED_VERSIONS)('a store of %s opens with its records and its vote,
 
 test.each(WITH_MESSAGES)('messages of %s are understood', (version) => {
   for (const { type, body } of recordedMessages(version)) {
-    // Records are decoded into another shape, and no master reads the `buffered` of a heartbeat.
-    const { records: _, buffered: __, ...fields } = JSON.parse(body);
+    // Records are decoded into another shape.
+    const { records: _, ...fields } = JSON.parse(body);
     expect(decodeWire(type, Buffer.from(body))).toMatchObject({ type, ...fields });
   }
 });

@@ -5,9 +5,7 @@ import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';
-import { buildNodesOf } from '#tests/support/real/release-build';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
-import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const ENTRIES = 1_000;
@@ -154,24 +152,6 @@ it(
     for (const node of [master, secondary]) await untilWhole(node, 300);
   }),
 );
-
-needing('the full Git history')('nodes of this release and of 0.9.0 repair records from each other', () => {
-  const former = buildNodesOf('816ffadd');
-  const distOf = (id: string) => (id === 'secondary-1' ? former : null);
-  return onCluster({ secondaries: ['secondary-1'], distOf }, async (cluster) => {
-    const ids = ['master', 'secondary-1'];
-    await cluster.start();
-    await fill(cluster, { ids });
-    const before = storeIdsOf(cluster, ids);
-    await cluster.node('secondary-1').stop();
-    flipEntry(cluster.dataDirOf('secondary-1'), 300);
-    await untilWhole(await cluster.startSecondary('secondary-1'), 300);
-    await cluster.master.stop();
-    flipEntry(cluster.dataDirOf('master'), 400);
-    await untilWhole(await cluster.startMaster(), 400);
-    expect(storeIdsOf(cluster, ids)).toEqual(before);
-  })();
-});
 
 it(
   "the master's index of trimmed entries comes from the intact node, while another one is wiped",

@@ -7,8 +7,6 @@ import { eventually } from '#tests/support/eventually';
 import { filesWith } from '#tests/support/files-with';
 import { onCluster } from '#tests/support/real/cluster';
 import { replaceLog, rlog } from '#tests/support/real/erasure';
-import { buildNodesOf } from '#tests/support/real/release-build';
-import { needing } from '#tests/support/requirements';
 
 const SECRET = 'hunter2';
 const MAJORITY = { w: 'majority' };
@@ -90,7 +88,7 @@ it(
     expect(readFileSync(backup).includes(SECRET)).toBe(false);
 
     const { token: beyond } = await firstEvent(log, { from: (await log.append('late', { w: 'all' })).seq });
-    await replaceLog(cluster, backup, '--erase-stream', 'kept');
+    const LOG_ID = await replaceLog(cluster, backup, '--erase-stream', 'kept');
     expect(filesWith(cluster.dataDirOf('old'), SECRET)).toEqual([]);
     for (const { url } of cluster.nodes) {
       const reader = new RlogClient({ urls: [url] });
@@ -101,28 +99,10 @@ it(
       user: 3,
       unwritten: 0,
     });
+    await cluster.node('secondary-2').kill();
+    const DATA_DIR = join(cluster.dataDirOf('old'), 'secondary-2');
+    expect(await cluster.spawnSecondary('secondary-2', { LOG_ID, DATA_DIR }).exited).toMatchObject({ code: 78 });
     await cluster.master.kill();
     await cluster.onBroker((channel) => channel.deleteQueue(cluster.topology.committedStream));
   }),
 );
-
-needing('the full Git history')('nodes of 0.9.0 replicate an erased log, and an old folder stays out', () => {
-  let dist = null;
-  return onCluster({ distOf: () => dist }, async (cluster) => {
-    const master = await cluster.start();
-    const [log, backup] = [new RlogClient({ urls: [master.url] }), cluster.dataDirOf('backup')];
-    await log.append(SECRET, { stream: 'user', w: 'all' });
-    await rlog(master, 'backup', backup);
-    dist = buildNodesOf('816ffadd');
-    const LOG_ID = await replaceLog(cluster, backup, '--erase-stream', 'user');
-    await log.append('next', { stream: 'user', expectedVersion: 1, w: 'all' });
-    expect(await cluster.agreed(2)).toMatchObject([
-      { message: '', headers: { 'rlog-erased': 'true' } },
-      { version: 2 },
-    ]);
-    dist = null;
-    await cluster.node('secondary-2').kill();
-    const DATA_DIR = join(cluster.dataDirOf('old'), 'secondary-2');
-    expect(await cluster.spawnSecondary('secondary-2', { LOG_ID, DATA_DIR }).exited).toMatchObject({ code: 78 });
-  })();
-});

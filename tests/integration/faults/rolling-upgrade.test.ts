@@ -7,24 +7,21 @@ import { promisify } from 'node:util';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
-import { buildCliBeside, buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
+import { buildCliBeside, buildClientBeside, buildNodesOf, LAST_RELEASE } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const RELEASE_0_1 = '8ae4093';
-const RELEASE_0_9 = '816ffadd';
 /** Unpaced, the load takes a whole core while the test waits for a restart. */
 const APPEND_INTERVAL_MS = 25;
 
 const it = needing('the full Git history');
 
 const upgraded = new Set<string>();
-const builds = new Map<string, string>();
 
 function onClusterOf(commit: string, play: (cluster: RealCluster, former: string) => Promise<void>, env = {}) {
   return () => {
-    const former = builds.get(commit) ?? buildNodesOf(commit);
-    builds.set(commit, former);
+    const former = buildNodesOf(commit);
     upgraded.clear();
     return onCluster({ env, distOf: (id) => (upgraded.has(id) ? null : former) }, (cluster) => play(cluster, former))();
   };
@@ -123,97 +120,77 @@ function rlogBeside(dist: string, { url }: RealNode): (...args: string[]) => Pro
   return async (...args) => (await promisify(execFile)(process.execPath, [program, ...args], { env })).stdout;
 }
 
-const formatsOf = (cluster: RealCluster) =>
-  Promise.all(cluster.nodes.map(async (node) => (await node.health<{ format: number }>()).format));
-
-it.each([2, 3])('a cluster of 0.9.0 with LOG_FORMAT=%i is rolled forward and back under load', (format) =>
-  onClusterOf(
-    RELEASE_0_9,
-    async (cluster, former) => {
-      await cluster.start();
-      await underLoad(cluster, async () => {
-        // A secondary raises the format of its store, but only a master migrates the log.
-        for (const to of ['new', 'old', 'new'] as const) await exchange(cluster, 'secondary-1', to);
-        await expectReplication(cluster.master);
-        expect(await formatsOf(cluster)).toEqual([format, format, format]);
-        await expectReplication(await exchange(cluster, 'master'));
-        expect(await formatsOf(cluster)).toEqual([3, 3, 3]);
-        await exchange(cluster, 'secondary-2');
-        await expectReplication(cluster.master);
-        for (const id of ['master', 'secondary-1', 'secondary-2']) {
-          await exchange(cluster, id, 'old');
+it(
+  'a cluster of 0.10.0 is rolled forward and back under load',
+  onClusterOf(LAST_RELEASE, async (cluster, former) => {
+    await cluster.start();
+    await underLoad(cluster, async () => {
+      for (const to of ['new', 'old'] as const)
+        for (const id of ['secondary-1', 'master', 'secondary-2']) {
+          await exchange(cluster, id, to);
           await expectReplication(cluster.master);
         }
-      });
-      await expectStreamsAndOldClient(cluster, buildClientBeside(former));
-    },
-    { LOG_FORMAT: `${format}` },
-  )(),
-);
-
-it.each([2, 3])(
-  'promotable nodes of 0.9.0 with LOG_FORMAT=%i are upgraded under load, and fail over in every mix',
-  (format) =>
-    onClusterOf(
-      RELEASE_0_9,
-      async (cluster) => {
-        await cluster.start();
-        await underLoad(cluster, async () => {
-          for (const id of ['secondary-1', 'master']) {
-            await restart(cluster, id, 'SIGTERM');
-            // Twice, so that each release is the one to crash or to take over.
-            for (const _ of [1, 2]) await restart(cluster, await untilAllFollow(cluster), 'SIGKILL');
-          }
-          await untilAllFollow(cluster);
-          await restart(cluster, 'secondary-2', 'SIGTERM');
-          await untilAllFollow(cluster);
-        });
-      },
-      { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2', LOG_FORMAT: `${format}` },
-    )(),
+    });
+    await expectStreamsAndOldClient(cluster, buildClientBeside(former));
+  }),
 );
 
 it(
-  'the rlog of 0.9.0 follows its manual on a migrated log, and 0.9.0 opens the new backups and checkpoints',
+  'promotable nodes of 0.10.0 are upgraded under load, and fail over in every mix',
   onClusterOf(
-    RELEASE_0_9,
-    async (cluster, former) => {
-      const fileOf = (name: string) => `${cluster.dataDirOf('master')}-${name}`;
-      const [events, whole, increment] = ['events.ndjson', 'whole.rlog', 'increment.rlog'].map(fileOf);
-      const rlog = rlogBeside(former, await cluster.start());
-      await rlog('append', 'before');
-      await rlog('backup', whole);
-      for (const { id } of cluster.nodes) await exchange(cluster, id);
-      await cluster.untilAllVote();
-
-      writeFileSync(events, '{"order":"order-1"}\n{"order":"order-2"}\n');
-      await rlog('import', '--raw', events, '--stream-field', 'order');
-      const again = await runRlog(['import', '--raw', events, '--stream-field', 'order', '--json'], {
-        environment: { RLOG_URL: cluster.master.url },
+    LAST_RELEASE,
+    async (cluster) => {
+      await cluster.start();
+      await underLoad(cluster, async () => {
+        for (const id of ['secondary-1', 'master']) {
+          await restart(cluster, id, 'SIGTERM');
+          // Twice, so that each release is the one to crash or to take over.
+          for (const _ of [1, 2]) await restart(cluster, await untilAllFollow(cluster), 'SIGKILL');
+        }
+        await untilAllFollow(cluster);
+        await restart(cluster, 'secondary-2', 'SIGTERM');
+        await untilAllFollow(cluster);
       });
-      expect(JSON.parse(again.out)).toMatchObject({ entries: 2, repeated: 2 });
-      await cluster.master.post({ stream: 'mailer', expectedVersion: 0, position: 2, message: '{"prefix":"order-"}' });
-      expect(JSON.parse(await rlog('consumer', 'mailer', '--json'))).toMatchObject({ position: 2, lag: 1 });
-      expect((await rlog('list', '--prefix', 'order-')).trimEnd().split('\n')).toHaveLength(2);
-      expect(await rlog('status')).toContain('secondary-2');
-      await rlog('verify');
-      await rlog('backup', increment, '--since', whole);
-      expect(JSON.parse(await rlog('restore', whole, increment, '--data', fileOf('restored'), '--json'))).toMatchObject(
-        {
-          last: 4,
-        },
-      );
-
-      // Enough bytes follow the trim for a checkpoint at the stop.
-      await rlog('trim', '2', '--purge', '--yes');
-      for (const _ of [1, 2, 3]) await cluster.master.post({ message: 'x'.repeat(1_000_000), w: 'all' });
-      await exchange(cluster, 'master', 'old');
-      expect(readFileSync(`${cluster.dataDirOf('master')}/checkpoint.json`, 'utf8')).toContain('"format":4');
-      await cluster.agreed(6);
-      expect((await cluster.master.get('/streams/mailer')).json()).toMatchObject({ position: 2 });
     },
-    { LOG_FORMAT: '2' },
+    { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' },
   ),
+);
+
+it(
+  'the rlog of 0.10.0 follows its manual on an upgraded log, and 0.10.0 opens the new backups and checkpoints',
+  onClusterOf(LAST_RELEASE, async (cluster, former) => {
+    const fileOf = (name: string) => `${cluster.dataDirOf('master')}-${name}`;
+    const [events, whole, increment] = ['events.ndjson', 'whole.rlog', 'increment.rlog'].map(fileOf);
+    const rlog = rlogBeside(former, await cluster.start());
+    await rlog('append', 'before');
+    await rlog('backup', whole);
+    for (const { id } of cluster.nodes) await exchange(cluster, id);
+    await cluster.untilAllVote();
+
+    writeFileSync(events, '{"order":"order-1"}\n{"order":"order-2"}\n');
+    await rlog('import', '--raw', events, '--stream-field', 'order');
+    const again = await runRlog(['import', '--raw', events, '--stream-field', 'order', '--json'], {
+      environment: { RLOG_URL: cluster.master.url },
+    });
+    expect(JSON.parse(again.out)).toMatchObject({ entries: 2, repeated: 2 });
+    await cluster.master.post({ stream: 'mailer', expectedVersion: 0, position: 2, message: '{"prefix":"order-"}' });
+    expect(JSON.parse(await rlog('consumer', 'mailer', '--json'))).toMatchObject({ position: 2, lag: 1 });
+    expect((await rlog('list', '--prefix', 'order-')).trimEnd().split('\n')).toHaveLength(2);
+    expect(await rlog('status')).toContain('secondary-2');
+    await rlog('verify');
+    await rlog('backup', increment, '--since', whole);
+    expect(JSON.parse(await rlog('restore', whole, increment, '--data', fileOf('restored'), '--json'))).toMatchObject({
+      last: 4,
+    });
+
+    // Enough bytes follow the trim for a checkpoint at the stop.
+    await rlog('trim', '2', '--purge', '--yes');
+    for (const _ of [1, 2, 3]) await cluster.master.post({ message: 'x'.repeat(1_000_000), w: 'all' });
+    await exchange(cluster, 'master', 'old');
+    expect(readFileSync(`${cluster.dataDirOf('master')}/checkpoint.json`, 'utf8')).toContain('"format":4');
+    await cluster.agreed(6);
+    expect((await cluster.master.get('/streams/mailer')).json()).toMatchObject({ position: 2 });
+  }),
 );
 
 it(
@@ -221,9 +198,10 @@ it(
   onClusterOf(RELEASE_0_1, async (cluster) => {
     const old = await cluster.start();
     expect((await old.post({ message: 'before', id: 'a', w: 3 })).status).toBe(201);
-    await Promise.all(cluster.nodes.map((node) => node.stop()));
-    for (const { id } of cluster.nodes) upgraded.add(id);
-    const master = await cluster.start();
+    await cluster.upgrade(cluster.nodes.map(({ id }) => id));
+    const { master } = cluster;
+    await cluster.ready(master);
+    await cluster.untilAllVote();
     expect((await master.post({ message: 'before', id: 'a', w: 3 })).status).toBe(200);
     expect((await master.post({ message: 'after', stream: 's', w: 3 })).status).toBe(201);
     expect((await cluster.agreed(2)).map(({ message }) => message)).toEqual(['before', 'after']);

@@ -9,11 +9,8 @@ import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { pacedBy, setPace } from '#tests/support/real/disk-pace';
 import { RUN_DIR } from '#tests/support/real/process';
-import { buildNodesOf } from '#tests/support/real/release-build';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
-import { needing } from '#tests/support/requirements';
 
-const RELEASE_0_9 = '816ffadd';
 const ANSWER_MS = 30_000;
 const EVENT_STREAM = 'text/event-stream';
 
@@ -102,29 +99,17 @@ test(
   }),
 );
 
-async function losePower(cluster: RealCluster, beforeRestart = () => undefined): Promise<void> {
+async function losePower(cluster: RealCluster): Promise<void> {
   const { master, answer, loseUnsynced } = await startAhead(cluster);
   await master.kill();
   expect(await answer).toBeNull();
   loseUnsynced();
-  beforeRestart();
   const { process } = await cluster.startMaster();
   await expectRecovered(cluster);
   expect(process.lines.map(({ event }) => event)).toContain('log.catching-up');
 }
 
 test('after a power loss, the master fetches what it had published', onCluster({}, losePower));
-
-needing('the full Git history')('secondaries of 0.9.0 can be ahead, and a master of 0.9.0 catches up with them', () => {
-  const former = buildNodesOf(RELEASE_0_9);
-  let masterDist: string | null = null;
-  const rollBack = () => {
-    masterDist = former;
-  };
-  return onCluster({ distOf: (id) => (id === 'master' ? masterDist : former) }, (cluster) =>
-    losePower(cluster, rollBack),
-  )();
-});
 
 test(
   'a kill of the master loses nothing that it had published',

@@ -1,6 +1,6 @@
 /** Bundles the nodes of an earlier commit with this checkout's packages, without its slow type check. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, renameSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -8,12 +8,32 @@ import type { RlogClient } from '#client/client';
 import { ROOT } from '#tools/build';
 import { RUN_DIR } from './process';
 
-/** Returns the folder to use in place of dist/. */
+/** The commit of 0.10.0, from which a rolling upgrade works (docs/operations/upgrade.md). */
+export const LAST_RELEASE = 'd3c778d0';
+
+/** The parts of a commit that its programs are built from. */
+const SOURCES = ['.', ':!tests', ':!docs', ':!bench'];
+
+/** Returns the folder to use in place of dist/. A test run builds each commit once. */
 export function buildNodesOf(commit: string): string {
+  const folder = join(RUN_DIR, commit);
+  if (!existsSync(folder)) {
+    const built = build(commit);
+    try {
+      renameSync(built, folder);
+    } catch (error) {
+      // Another worker may have finished the same build first.
+      if (!existsSync(folder)) throw error;
+    }
+  }
+  return join(folder, 'dist');
+}
+
+function build(commit: string): string {
   const folder = mkdtempSync(join(RUN_DIR, `${commit}-`));
   const archive = join(folder, 'source.tar');
   try {
-    execFileSync('git', ['-C', ROOT, 'archive', '--output', archive, commit]);
+    execFileSync('git', ['-C', ROOT, 'archive', '--output', archive, commit, '--', ...SOURCES]);
   } catch (cause) {
     throw new Error(`This test needs commit ${commit}. In a shallow clone, run: git fetch --unshallow`, { cause });
   }
@@ -30,12 +50,12 @@ export function buildNodesOf(commit: string): string {
     platform: 'node',
     packages: 'external',
   });
-  return join(folder, 'dist');
+  return folder;
 }
 
 /** The client class of the commit whose nodes `buildNodesOf` has put into `dist`. */
 export function buildClientBeside(dist: string): typeof RlogClient {
-  const outfile = join(dist, 'client.cjs');
+  const outfile = join(dist, `client-${process.pid}.cjs`);
   const entryPoints = ['packages/client/index.ts'];
   buildSync({ absWorkingDir: join(dist, '..'), entryPoints, outfile, bundle: true, platform: 'node' });
   return createRequire(outfile)(outfile).RlogClient;
@@ -43,7 +63,7 @@ export function buildClientBeside(dist: string): typeof RlogClient {
 
 /** The program `rlog` of that commit. */
 export function buildCliBeside(dist: string): string {
-  const outfile = join(dist, 'packages/cli/main.js');
+  const outfile = join(dist, `packages/cli/main-${process.pid}.js`);
   const entryPoints = ['packages/cli/main.ts'];
   buildSync({
     absWorkingDir: join(dist, '..'),

@@ -16,8 +16,6 @@ import type { Finding } from './finding';
  */
 const RELOAD_MS = 2_000;
 const REMEDY = 'Give every node the same GRANTS_FILE and tokens.';
-const MIXED_RELEASES_REMEDY =
-  'Write "read" in every grant too: without it, a node of 0.9.0 lets the grant read everything.';
 
 /** Judges the grants, and asks the nodes a second time before it reports a fault. */
 export async function examineGrants(nodes: readonly SeenNode[], context: Context): Promise<readonly Finding[]> {
@@ -50,9 +48,7 @@ export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   const add = (result: Finding['result'], says: string): number => findings.push({ check: 'grants', result, says });
   if (fingerprints.size > 1) {
     const each = answering.map(({ name, grants }) => `${name} ${grants ?? 'has none'}`);
-    const hasSeveralReleases = new Set(nodes.flatMap(({ health }) => health?.version ?? [])).size > 1;
-    const remedy = hasSeveralReleases ? `${REMEDY} ${MIXED_RELEASES_REMEDY}` : REMEDY;
-    add('fault', `The nodes enforce different grants: ${each.join(', ')}. ${remedy}`);
+    add('fault', `The nodes enforce different grants: ${each.join(', ')}. ${REMEDY}`);
   }
   const refusing = nodes.filter(({ denial }) => denial?.status === 401).map(({ name }) => name);
   if (refusing.length > 0 && answering.length > 0)

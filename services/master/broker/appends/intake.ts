@@ -223,8 +223,8 @@ export class Intake {
    * Appends the request, or finds the entry of an earlier delivery. Returns null if the delivery must return
    * to the queue.
    *
-   * A master of 0.9.0 ignores the property `type`, so an entry that it has stored conflicts with its own
-   * message. Told of a conflict, the client would append the message again under a new id. The entry is
+   * Releases before 0.10.0 did not store the property `type`, so an entry from that time conflicts with its
+   * own message. Told of a conflict, the client would append the message again under a new id. The entry is
    * therefore also compared without that type.
    */
   private async append(delivery: Delivery, request: AppendRequest): Promise<Outcome | null> {

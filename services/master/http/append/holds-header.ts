@@ -2,7 +2,7 @@
  * Parses `Rlog-Holds: TOKEN, TOKEN`, by which a client makes an append depend on entries that it has seen.
  * The append is refused unless the log holds each of these resume tokens (core/admission/history.ts).
  *
- * The client of 0.9.0 sends the tokens as `Last-Event-ID` in a browser, so that header is read too.
+ * The API lets a browser send the tokens as `Last-Event-ID`, so that header is read too.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';

@@ -201,7 +201,7 @@ export class Ballot {
     message: MessageOf<'claim'>,
     to: string,
     out: SecondaryEffect[],
-    voteAbilities: Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> = {},
+    voteAbilities: Pick<MessageOf<'vote'>, 'canLead'> = {},
   ): void {
     const granted = this.grants(message);
     const { self, log, inMemory } = this.parts;

@@ -16,7 +16,7 @@ interface Announcement {
   readonly headIndex: number;
   readonly commit: number;
   readonly httpUrl: string;
-  readonly checkedLog: Identity | undefined;
+  readonly log: Identity | null;
   readonly useReserve: boolean;
 }
 
@@ -80,9 +80,9 @@ export class MasterWatch {
     return this.last?.httpUrl ?? null;
   }
 
-  /** The master's log, if the master refuses HTTP requests that are meant for another log. */
-  get checkedLog(): Identity | undefined {
-    return this.last?.checkedLog;
+  /** The master's log, or null while no master is known. */
+  get log(): Identity | null {
+    return this.last?.log ?? null;
   }
 
   /** Whether the master needs this node to store entries although its disk is full. */
@@ -128,9 +128,8 @@ export class MasterWatch {
 
   /** Records an announcement of the current epoch. */
   record(at: number, message: MessageOf<'announce'>): void {
-    const { node, head, headIndex, commit, httpUrl, removed, learners, useReserve } = message;
-    const checkedLog = (message.checksLog && message.log) ?? undefined;
-    this.last = { at, node, head, headIndex, commit, httpUrl, checkedLog, useReserve: useReserve === true };
+    const { node, head, headIndex, commit, httpUrl, log, removed, learners, useReserve } = message;
+    this.last = { at, node, head, headIndex, commit, httpUrl, log, useReserve: useReserve === true };
     this.leader = node;
     this.removed = removed;
     this.learners = learners ?? null;

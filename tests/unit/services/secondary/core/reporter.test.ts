@@ -61,7 +61,6 @@ describe('a join', () => {
       ...end,
       storeKind: 'disk',
       knowsTrims: true,
-      knowsStreams: true,
     });
   });
 
@@ -69,7 +68,7 @@ describe('a join', () => {
     const nothing = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const join = sent((out) => reporterOf({ isBlank: true, inMemory: true }).join(0, out));
     const sender = { epoch: 0, reign: '', log: null };
-    expect(join).toEqual({ type: 'join', ...sender, ...place, ...nothing, storeKind: 'memory', knowsStreams: true });
+    expect(join).toEqual({ type: 'join', ...sender, ...place, ...nothing, storeKind: 'memory' });
   });
 });
 
@@ -81,7 +80,6 @@ describe('a heartbeat', () => {
     applied: 2,
     httpUrl: URL,
     knowsTrims: true,
-    knowsStreams: true,
   };
 
   test.each<[what: string, index: number, differsAt: number | null, says: object]>([

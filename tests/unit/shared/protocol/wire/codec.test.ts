@@ -10,11 +10,11 @@ test.each(PLAIN_MESSAGES.map((message) => [message.type, message] as const))('%s
 });
 
 describe('a heartbeat of another build', () => {
-  const recorded = (buffered: string) =>
-    `{"epoch":3,"reign":"r","log":"r1/r2","node":"a","store":"s","index":5,"applied":4,${buffered}"httpUrl":"http://a:1"}`;
+  const recorded = (field: string) =>
+    `{"epoch":3,"reign":"r","log":"r1/r2","node":"a","store":"s","index":5,"applied":4,${field}"httpUrl":"http://a:1"}`;
 
   test.each([
-    ['0.9.0, which says how much it buffers', '"buffered":7,'],
+    ['0.10.0, which says that it knows streams', '"knowsStreams":true,'],
     ['this one, which does not', ''],
     ['one with a field that is not known here', '"later":{"a":1},'],
   ])('is taken: %s', (_, field) => {

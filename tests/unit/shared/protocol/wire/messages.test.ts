@@ -28,7 +28,6 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     storeKind: 'memory',
     canLead: true,
     knowsTrims: true,
-    knowsStreams: true,
   },
   join: {
     ...SENDER,
@@ -38,7 +37,6 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     httpUrl: '',
     canLead: true,
     knowsTrims: true,
-    knowsStreams: true,
   },
   leave: { ...SENDER, node: 'a' },
   fetch: {
@@ -88,7 +86,6 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     ...END,
     storeKind: 'memory',
     voters: [AT],
-    knowsStreams: true,
     canLead: true,
     first: 2,
     lastInput: 0,
@@ -149,7 +146,6 @@ const LIMITS: Readonly<Record<string, Limit>> = {
   differsAt: POSITION,
   canLead: TRUE,
   knowsTrims: TRUE,
-  knowsStreams: TRUE,
   equal: TRUE,
   stalled: TRUE,
   busy: TRUE,
@@ -242,9 +238,6 @@ describe('a message', () => {
     'vote.lastInput',
     'heartbeat.knowsTrims',
     'join.knowsTrims',
-    'heartbeat.knowsStreams',
-    'join.knowsStreams',
-    'vote.knowsStreams',
   ];
   test.each(FIELDS)('%s: only an optional field may be left out: `%s`', (kind, field) => {
     const isOptional = [...OPTIONAL, 'fetch.expects', 'fetch.withChecksum', ...LEADERSHIP].includes(`${kind}.${field}`);
