@@ -64,6 +64,10 @@ test('a store heals when the repair of another hole cures an erratic sector', as
   await expect(runHistory(920_018)).resolves.toContain('*.log');
 });
 
+test('a store keeps its records when a torn repair leaves a sector unreadable', async () => {
+  await expect(runHistory(1_588)).resolves.toContain('*.log');
+});
+
 test.each(PLANTED)('the planted bug is detected: %s', async (_, finding, plant) => {
   const restore = plant();
   let found = '';

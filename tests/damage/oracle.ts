@@ -4,6 +4,7 @@ import type { LogRecord } from '#protocol/record';
 import type { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
 
 const HEADER = 40;
+const SECTOR = 4_096;
 
 export interface Copy {
   readonly record: LogRecord;
@@ -53,6 +54,8 @@ export function copiesOn(disk: CrashingFileSystem, log: readonly LogRecord[], la
 function readableOf(disk: CrashingFileSystem, path: string): Buffer {
   const bytes = disk.contentOf(path);
   for (const { start, end } of disk.readErrorsOf(path)) bytes.subarray(start, end).fill('?');
+  // After a torn repair, a sector can hold its new bytes and still fail every read.
+  for (const start of disk.unreadableSectorsOf(path)) bytes.subarray(start, start + SECTOR).fill('?');
   return bytes;
 }
 

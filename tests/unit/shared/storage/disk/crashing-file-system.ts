@@ -215,6 +215,11 @@ export class CrashingFileSystem implements FileSystem {
     return this.names.get(keyOf(path))?.readErrors ?? [];
   }
 
+  /** Returns the offsets of the sectors that fail every read until a write covers them whole. */
+  unreadableSectorsOf(path: string): readonly number[] {
+    return this.names.get(keyOf(path))?.unreadable ?? [];
+  }
+
   endReadErrors(): void {
     for (const inode of [...this.names.values(), ...this.syncedNames.values()]) inode.readErrors = [];
   }
