@@ -29,7 +29,7 @@ export function compileModules(root: string): void {
     .flatMap((top) =>
       readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((name) => join(top, name)),
     )
-    .filter((source) => source.endsWith('.ts') && !BUNDLED.test(source) && isStale(source));
+    .filter((source) => /(?<!\.d)\.ts$/.test(source) && !BUNDLED.test(source) && isStale(source));
   if (entryPoints.length > 0)
     buildSync({
       ...COMMON_JS,

@@ -60,7 +60,7 @@ export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBoun
     '/leases/:name',
     readsQuery((ctx) => {
       const query = parseQuery(RELEASE_QUERY, queryIn(ctx));
-      const { name = '' } = ctx.params as { readonly name?: string };
+      const { name = '' } = ctx.params;
       const faults = [...nameFaults(name), ...('faults' in query ? query.faults : [])];
       if ('faults' in query || faults.length > 0) return sendProblem(ctx, invalidRequest(faults));
       permitLease(ctx, name);

@@ -62,7 +62,7 @@ export function addForwardRoutes(router: Router, parts: ForwardParts): void {
 /** @param template the pattern of the route at the other node */
 async function forward(ctx: Context, template: string, parts: ForwardParts): Promise<void> {
   const { directory, ask, stopping } = parts;
-  const node: string = ctx.params.node;
+  const { node = '' } = ctx.params;
   const path = `${pathOf(ctx, template)}${ctx.search}`;
   if (node === directory.self) return redirectHere(ctx, path);
   const refusal = takeSlot(ctx, parts.concurrency);
@@ -85,7 +85,7 @@ function pathOf(ctx: Context, template: string): string {
   return template
     .replace(':seq', () => String(seqParameter(ctx.params.seq)))
     .replace(':name', () => streamParameter(ctx.params.name))
-    .replace(':id', () => memberParameter(ctx.params.id));
+    .replace(':id', () => memberParameter(ctx.params.id ?? ''));
 }
 
 function memberParameter(id: string): string {

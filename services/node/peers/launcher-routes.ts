@@ -42,7 +42,7 @@ async function performAction(
   if ('problem' in body) return sendProblem(ctx, body.problem);
   const nothing = NOTHING.safeParse(body.value);
   if (!nothing.success) return sendProblem(ctx, invalidRequest(requestFaults(nothing.error, NOTHING)));
-  const node: string = ctx.params.node;
+  const { node = '' } = ctx.params;
   if (launcher === null) return sendProblem(ctx, NO_LAUNCHER);
   if (node === self && (action === 'stop' || action === 'pause')) {
     const message = `a node cannot ${action} itself: send the request to another node`;

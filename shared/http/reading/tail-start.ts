@@ -75,7 +75,7 @@ function follow(
  * invalid.
  */
 export function resumePoint(ctx: Context): ResumePoint | null {
-  const text = ctx.get('Last-Event-ID');
+  const text = String(ctx.get('Last-Event-ID'));
   if (text === '') return null;
   const point = parseResumePoint(text);
   if (point !== null) return point;
