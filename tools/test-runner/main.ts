@@ -30,10 +30,10 @@ system       the rest of CI: scenarios, damage, planted bugs, oxlint, faults, br
 release      model search, every integration test with quorum queues, compose profiles, host faults
 long         random runs: fresh seeds, long simulation, long chaos
 integration  every integration test, and a minute of chaos
-compose      the acceptance tests on containers
+compose      the acceptance tests on containers, without those of the release tier
 
 After "system" or "release", any of ${PROJECTS.join(', ')} selects those parts.
-Without a name or with "unit", a path or -t also finds system tests. Running no test is a failure.
+Without a name, or with "unit" or "compose", a path or -t finds tests of every tier. Running no test is a failure.
 
 Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL name a disposable
 broker; RLOG_TEST_BROKER=container or private chooses the kind to start instead.

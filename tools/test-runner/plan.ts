@@ -44,8 +44,11 @@ type Tier = 'quick' | 'system' | 'release' | 'all';
 const WORKERS = availableParallelism() + 1;
 /** Tests on real processes share one broker, which bounds their number. */
 const REAL_WORKERS = Math.min(WORKERS, 6);
-/** Chaos draws its faults from this seed, except in the long tier. */
-const CHAOS_SEED = 1;
+/**
+ * Chaos outside the long tier runs the set-up that the manual recommends. An even seed draws three promotable
+ * nodes and classic queues.
+ */
+const MINUTE_OF_CHAOS = chaos(1, 2, '--equal');
 
 /** The container has RabbitMQ 4 and classic queues; a private node may be as old as 3.10. */
 const SECOND_BROKER = { RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' };
@@ -91,9 +94,9 @@ export function planOf(request: PlanRequest): readonly Stage[] {
     case 'unit':
       return inOrder(jest(['pure'], tier, jestArgs));
     case 'integration':
-      return inOrder(BUILD, jest(['integration'], 'all', jestArgs, REAL_WORKERS), ...extras(chaos(1, CHAOS_SEED)));
+      return inOrder(BUILD, jest(['integration'], 'all', jestArgs, REAL_WORKERS), ...extras(MINUTE_OF_CHAOS));
     case 'compose':
-      return inOrder(...alone('compose', 'all'));
+      return inOrder(...alone('compose', isFiltered ? 'all' : 'system'));
     case 'system': {
       // Without Docker, the first broker is the private node already.
       const sample = sampleOnSecondBroker(hasDocker ? null : rabbitmq4Path);
@@ -101,7 +104,7 @@ export function planOf(request: PlanRequest): readonly Stage[] {
         [[BUILD]],
         [pool('system'), extras(...partOf('integration', sample), ...partOf('pure', TYPED_LINT))],
         // One process plays every client and link of a chaos run, and starves beside other clusters.
-        ...inOrder(...extras(...partOf('integration', chaos(1, CHAOS_SEED))), ...alone('hosts', 'system')),
+        ...inOrder(...extras(...partOf('integration', MINUTE_OF_CHAOS)), ...alone('hosts', 'system')),
       ];
     }
     case 'release':

@@ -14,7 +14,7 @@ import { runStep } from './step';
  * The supervisor of a broker needs a second or two after its owner is gone, and is bounded by ten.
  */
 const LEFT_MS_MAX = 12_000;
-const SLOWEST_SHOWN = 20;
+const SLOWEST_SHOWN = 10;
 
 export class TestRun {
   readonly failures: string[] = [];

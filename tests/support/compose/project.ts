@@ -35,6 +35,8 @@ const RUN = process.env.REPLICATED_LOG_TEST_RUN ?? 'by-hand';
 
 /** Starting anything on a machine of two busy cores. */
 const START: Patience = { withinMs: 90_000 };
+/** On such a machine, a restarted broker can need longer than that to rejoin its cluster. */
+const HEALTHY: Patience = { withinMs: 300_000 };
 
 export interface Queue {
   readonly name: string;
@@ -121,7 +123,7 @@ export class ComposeProject {
   async untilHealthy(...services: readonly Service[]): Promise<void> {
     for (const service of services) {
       const look = async () => expect(await this.inspect(service, '{{.State.Health.Status}}')).toBe('healthy');
-      await eventually(`${service} is healthy`, look, START);
+      await eventually(`${service} is healthy`, look, HEALTHY);
     }
   }
 

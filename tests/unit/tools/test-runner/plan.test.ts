@@ -44,6 +44,21 @@ test.each([
   expect(step?.args).not.toContain('--passWithNoTests');
 });
 
+test.each([
+  [false, 'system'],
+  [true, 'all'],
+])('the selection compose (filtered: %s) runs only acceptance tests, of the tier %s', (isFiltered, tier) => {
+  const steps = plan({ selection: 'compose', isFiltered }).flat(2);
+  expect(steps.map(({ title, env }) => [title, env?.RLOG_TEST_TIER])).toEqual([['compose tests', tier]]);
+});
+
+test.each(['system', 'integration'] as const)('the chaos run of %s has promotable nodes', (selection) => {
+  const titles = plan({ selection })
+    .flat(2)
+    .map(({ title }) => title);
+  expect(titles.filter((title) => title.includes('chaos'))).toEqual([expect.stringContaining('--equal')]);
+});
+
 test('the two tiers of CI run every linter', () => {
   const titles = [plan({}), plan({ selection: 'system' })].flat(3).map(({ title }) => title);
   expect(titles).toEqual(expect.arrayContaining(['biome', 'oxlint', 'oxlint with types']));
