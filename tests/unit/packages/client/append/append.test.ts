@@ -37,6 +37,8 @@ beforeEach(async () => {
 afterEach(() => service.stop());
 
 const spied: typeof fetch = async (url, init) => {
+  // On a busy machine, the client also probes the node.
+  if (String(url).endsWith('/livez')) return fetch(url, init);
   asked.push(String(url).replace(/^http:..[^/]*/, ''));
   const response = await fetch(url, init);
   if (lost === 0) return response;
