@@ -3,9 +3,9 @@
  * be: each message has an id and is sent again with it until it is acknowledged. Whoever breaks
  * things asks at the end for what was acknowledged.
  */
-import { setTimeout } from 'node:timers/promises';
 import { eventually } from '../eventually';
 import type { HttpNode } from './http-node';
+import { Pace } from './pace';
 
 const CLIENTS = 4;
 /** A client's own backoff after a refusal. */
@@ -20,9 +20,6 @@ const ANSWER_MS = 10_000;
 /** Starting a broker on two busy cores, and everything behind it. */
 const MORE_MS = 90_000;
 
-/** Unreferenced: the load of a test that failed before `stop()` must not keep jest running. */
-const pause = (ms: number) => setTimeout(ms, undefined, { ref: false });
-
 export class AppendLoad {
   /** Message of every acknowledged append, by id. */
   readonly acknowledged = new Map<string, string>();
@@ -31,6 +28,7 @@ export class AppendLoad {
   private lastSetback = 'none';
   private isOver = false;
   private failure: Error | null = null;
+  private readonly pace = new Pace();
   private readonly clients: Promise<unknown>;
 
   /** @param masters where to try, in turn: a client that gets no answer asks the next one */
@@ -55,6 +53,7 @@ export class AppendLoad {
     await eventually(
       `${wanted} appends of ${this.name} are acknowledged`,
       () => {
+        this.pace.hurry();
         if (this.failure === null && this.acknowledged.size < wanted) {
           throw new Error(
             `${this.acknowledged.size} are, after ${this.setbacks} setbacks, the last: ${this.lastSetback}`,
@@ -76,7 +75,7 @@ export class AppendLoad {
   private async run(client: number): Promise<void> {
     for (let at = 1; !this.isOver; at += 1) {
       await this.append(`${this.name}-${client}-${at}`);
-      await pause(PACE_MS);
+      await this.pace.pause(PACE_MS);
     }
   }
 
@@ -84,7 +83,7 @@ export class AppendLoad {
     const message = `message of ${id}`;
     for (let attempt = 0; !(await this.tryOnce({ id, message }, attempt)); attempt += 1) {
       this.setbacks += 1;
-      await pause(RETRY_MS);
+      await this.pace.pause(RETRY_MS);
     }
     this.acknowledged.set(id, message);
   }

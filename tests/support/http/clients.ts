@@ -4,9 +4,9 @@
  * they sent and of what they were told, so that a test can compare the logs with it at the end,
  * whatever happened in between.
  */
-import { setTimeout as pause } from 'node:timers/promises';
 import type { RealNode } from '../real/cluster';
 import type { HttpResponse } from './ask';
+import { Pace } from './pace';
 
 export type WriteConcern = number | 'majority' | 'all';
 
@@ -27,10 +27,7 @@ interface Setback {
   readonly stored?: unknown;
 }
 
-/**
- * A client's own backoff, and the pause between two appends of one that never stops: tens of
- * appends a second.
- */
+/** The shortest backoff of a client, and the shortest pause between two appends of one that never stops. */
 const RETRY_MS = 50;
 const PACE_MS = 50;
 const BULK_ENTRIES = 5_000;
@@ -52,6 +49,7 @@ export class Clients {
   private failure: Error | null = null;
   private isAbandoned = false;
   private stopping = new AbortController();
+  private readonly pace = new Pace();
 
   /** @param master whom to ask; looked up for each try, as a client looks up an address */
   constructor(private readonly master: () => RealNode) {
@@ -62,6 +60,13 @@ export class Clients {
    * One append, tried until it is acknowledged. `padding` makes the message so many bytes longer.
    */
   async append(w: WriteConcern, padding = 0): Promise<Acknowledged> {
+    this.pace.hurry();
+    const acknowledged = await this.send(w, padding);
+    this.pace.hurry();
+    return acknowledged;
+  }
+
+  private async send(w: WriteConcern, padding = 0): Promise<Acknowledged> {
     const id = `client-${this.sent.size + 1}`;
     const message = `message of ${id}${'.'.repeat(padding)}`;
     this.sent.set(id, message);
@@ -74,7 +79,7 @@ export class Clients {
         this.acknowledged.push(acknowledged);
         return acknowledged;
       }
-      await pause(RETRY_MS);
+      await this.pace.pause(RETRY_MS);
     }
     throw new Error(`${id} was given up`);
   }
@@ -107,6 +112,7 @@ export class Clients {
   keepAppending(concerns: readonly WriteConcern[] = MIX): void {
     this.stopping.abort();
     this.stopping = new AbortController();
+    this.pace.hurry();
     const { signal } = this.stopping;
     const streams = concerns.map((w) => this.stream(w, signal).catch((error: unknown) => this.fail(error)));
     this.streams = [...this.streams, ...streams];
@@ -139,8 +145,8 @@ export class Clients {
 
   private async stream(w: WriteConcern, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.append(w);
-      await pause(PACE_MS);
+      await this.send(w);
+      await this.pace.pause(PACE_MS);
     }
   }
 

@@ -19,7 +19,8 @@ export default async function globalSetup(): Promise<void> {
   const noServer = process.env.RLOG_TEST_TIER === 'quick' ? undefined : await installServer({ env: process.env, log });
   if (noServer !== undefined) log(`RabbitMQ cannot be downloaded: ${noServer}`);
   process.env.RLOG_TEST_DIR = mkdtempSync(join(tmpdir(), 'rlog-test-'));
-  process.env.RLOG_TEST_COMPILE_CACHE = join(process.env.RLOG_TEST_DIR, 'compile-cache');
+  // Every program that a test starts inherits it.
+  process.env.NODE_COMPILE_CACHE = join(process.env.RLOG_TEST_DIR, 'compile-cache');
   const broker = await provide();
   process.stderr.write(`Integration tests use ${broker.describe()}\n`);
   process.env.RLOG_TEST_AMQP_URL = broker.amqpUrl;

@@ -84,9 +84,9 @@ export class RealProcess {
 
   static start({ name, script, dist = join(ROOT, 'dist'), args = [], env }: Program): RealProcess {
     // The third one is how `npm test` finds what an interrupted run has left.
-    const { PATH, HOME, REPLICATED_LOG_TEST_RUN, RLOG_TEST_COMPILE_CACHE } = process.env;
+    const { PATH, HOME, REPLICATED_LOG_TEST_RUN, NODE_COMPILE_CACHE } = process.env;
     const child = spawn(process.execPath, [join(dist, script), ...args], {
-      env: { PATH, HOME, REPLICATED_LOG_TEST_RUN, NODE_COMPILE_CACHE: RLOG_TEST_COMPILE_CACHE, ...env },
+      env: { PATH, HOME, REPLICATED_LOG_TEST_RUN, NODE_COMPILE_CACHE, ...env },
       cwd: RUN_DIR,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
