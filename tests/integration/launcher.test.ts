@@ -152,7 +152,7 @@ it('with every node’s folder lost no other log is bootstrapped: the greeting s
 });
 
 it('a node that ends is told of, and is started again: after a crash by itself, after a stop when told to', async () => {
-  const launcher = start('--memory');
+  const launcher = startOnSharedBroker('--memory');
   await launcher.isUp();
   expect(launcher.output).toContain('gone when this stops');
 
@@ -173,7 +173,7 @@ it('a node that ends is told of, and is started again: after a crash by itself, 
   await launcher.says('secondary-2 is ready.');
   await append('all are back');
   expect(existsSync(join(place.dataDir, 'master'))).toBe(false);
-  await expectOrderlyStop(launcher);
+  await expectStop(launcher);
 });
 
 it('a start without --secondaries runs the members of the saved log, also after a lost folder and after removals', async () => {

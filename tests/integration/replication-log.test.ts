@@ -26,7 +26,7 @@ it(
 
 it(
   'under load the summaries count every append that has no line',
-  onCluster({ env: { LOG_REPLICATION: 'true' } }, async (cluster) => {
+  onCluster({ secondaries: [], env: { LOG_REPLICATION: 'true' } }, async (cluster) => {
     const master = await cluster.start();
     await Promise.all(Array.from({ length: 200 }, () => master.post({ message: 'load', w: 1 })));
     await eventually('all answers are logged', () => {
@@ -41,9 +41,9 @@ it(
 
 it(
   'it is off by default',
-  onCluster({}, async (cluster) => {
+  onCluster({ secondaries: ['secondary-1'] }, async (cluster) => {
     const master = await cluster.start();
-    expect((await master.post({ message: 'quiet', w: 3 })).status).toBe(201);
+    expect((await master.post({ message: 'quiet', w: 2 })).status).toBe(201);
     await Promise.all(cluster.nodes.map((node) => node.stop()));
     expect(cluster.nodes.flatMap(linesOf)).toEqual([]);
   }),

@@ -93,17 +93,17 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
   let target: { readonly url: string; readonly queue: string };
   let replies: string;
 
-  const start = async (more: Readonly<Record<string, string>> = {}) => {
-    cluster = new RealCluster({ secondaries: ['secondary-1'], env: { ...env, ...more } });
+  beforeAll(async () => {
+    cluster = new RealCluster({ secondaries: ['secondary-1'], env });
     target = { url, queue: cluster.topology.appendsQueue };
     replies = `replies-of-${cluster.log}`;
     await cluster.start();
     await eventually('the queues exist', async () =>
       expect(await cluster.hasQueue(cluster.topology.rejectedAppendsQueue)).toBe(true),
     );
-  };
+  });
 
-  afterEach(async () => {
+  afterAll(async () => {
     await cluster.end();
     const { appendsQueue, rejectedAppendsQueue, committedStream } = cluster.topology;
     await cluster.onBroker(async (channel) => {
@@ -120,22 +120,32 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
     expect(eventsOf(/^(broker|appends|stream)\..*(ended|failed|put-off|restarted)$/)).toEqual([]);
   }
 
+  /** Takes the messages out of a queue. A stream keeps them. */
   function read(queue: string, count: number, offset: object = {}): Promise<readonly ConsumeMessage[]> {
     return cluster.onBroker(async (channel) => {
       const messages: ConsumeMessage[] = [];
       await channel.prefetch(1_000);
       await channel.consume(queue, (message) => message && messages.push(message), { arguments: offset });
       await eventually(`${queue} has ${count} messages`, () => expect(messages.length).toBe(count));
+      for (const message of messages) channel.ack(message);
+      await channel.close();
       return messages;
     });
   }
+
+  /** Waits until the log's messages after the first `head` are these. */
+  const untilAppended = (head: number, messages: readonly string[], patience = {}) =>
+    eventually(
+      'the messages are appended',
+      async () => expect((await cluster.master.messages()).slice(head)).toEqual(messages),
+      patience,
+    );
 
   const readStream = (stream: string, count: number) => read(stream, count, { 'x-stream-offset': 'first' });
 
   it(
     'the stream carries every id in the body, and ordinary ids as message_id too',
     story(async () => {
-      await start();
       const ordinary = ['a', UUID, 'urn:uuid:short', `${FALSE_UUID}x`, 'é😀 "\\', 'x'.repeat(128)];
       const odd = [...FALSE_UUIDS, 'é'.repeat(128)];
       for (const id of [...odd, ...ordinary]) await cluster.master.post({ id, message: 'text', w: 1 });
@@ -152,7 +162,6 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
   it(
     'messages with odd properties are appended',
     story(async () => {
-      await start();
       for (const [name, properties] of Object.entries(APPENDED)) {
         await publishRaw(target, { messageId: name, ...properties }, name).catch((cause) => {
           throw new Error(`the broker refused ${name}`, { cause });
@@ -167,7 +176,8 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
 
   it.each([131_072, 8_192])('invalid messages reach the rejected queue, with frames of %d bytes', (frameMax) =>
     story(async () => {
-      await start({ AMQP_URL: `${url}?frameMax=${frameMax}` });
+      await cluster.master.stop();
+      await cluster.ready(await cluster.startMaster({ AMQP_URL: `${url}?frameMax=${frameMax}` }));
       for (const [name, properties] of Object.entries(REJECTED))
         await publishRaw(target, { messageId: name, ...properties }, name);
       const names = Object.keys(REJECTED);
@@ -179,31 +189,8 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
   );
 
   it(
-    'a forged direct reply-to is appended, and a real one gets its reply',
-    story(async () => {
-      await start();
-      const forged = ['', 'x', '!.!', 'AAAA.AAAA', 'g2EB.eA==', 'a.b.c', 'é', UNKNOWN_BROKER];
-      await cluster.master.stop();
-      for (const suffix of forged)
-        await publishRaw(target, { messageId: `to ${suffix}`, replyTo: `${DIRECT}.${suffix}` }, `to ${suffix}`);
-      await cluster.startMaster();
-      await cluster.master.untilShows(forged.map((suffix) => `to ${suffix}`));
-      await cluster.onBroker(async (channel) => {
-        const statuses: unknown[] = [];
-        await channel.consume(DIRECT, (reply) => statuses.push(reply?.properties.headers?.status), { noAck: true });
-        // On RabbitMQ 3.10 the first replies can be lost with the connection.
-        await eventually('a reply arrives', () => {
-          channel.sendToQueue(target.queue, Buffer.from('text'), { messageId: randomUUID(), replyTo: DIRECT });
-          expect(statuses).toContain(201);
-        });
-      });
-    }),
-  );
-
-  it(
     'a stream can be the reply queue, whatever the correlation id',
     story(async () => {
-      await start();
       await cluster.onBroker((channel) => channel.assertQueue(replies, { arguments: { 'x-queue-type': 'stream' } }));
       for (const correlationId of [UUID, FALSE_UUID])
         await publishRaw(target, { messageId: correlationId, correlationId, replyTo: replies }, 'text');
@@ -217,21 +204,47 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
   it(
     'AMQP 1.0 messages are appended in order, except those that the broker cannot convert',
     story(async () => {
-      await start();
       const uuid = joined(hex('98'), notUtf8(16));
       if (!(await hasAmqp10(url))) {
         await expect(publishOverAmqp10(target, 'a', uuid)).rejects.toThrow(/closed the connection|ECONNRESET/);
         return;
       }
+      const { head } = await cluster.master.health();
       await cluster.master.stop();
       const properties = { a: utf8('x'.repeat(100_000)), X: uuid, b: utf8(''), Y: uuid, Z: uuid, c: utf8('') };
       for (const [id, property] of Object.entries(properties)) await publishOverAmqp10(target, id, property);
       await cluster.startMaster();
-      await cluster.master.untilShows(['a', 'b', 'c'], { withinMs: 100_000 });
+      await untilAppended(head, ['a', 'b', 'c'], { withinMs: 100_000 });
       const discarded = () => eventsOf(/^appends\.discarded$/);
       await eventually('three messages are discarded', () => expect(discarded()).toHaveLength(3), { withinMs: 60_000 });
       await publishOverAmqp10(target, 'd', utf8(''));
-      await cluster.master.untilShows(['a', 'b', 'c', 'd']);
+      await untilAppended(head, ['a', 'b', 'c', 'd']);
+    }),
+  );
+
+  // This test can end a session and leave appends in the queue, so it comes last.
+  it(
+    'a forged direct reply-to is appended, and a real one gets its reply',
+    story(async () => {
+      const forged = ['', 'x', '!.!', 'AAAA.AAAA', 'g2EB.eA==', 'a.b.c', 'é', UNKNOWN_BROKER];
+      const { head } = await cluster.master.health();
+      await cluster.master.stop();
+      for (const suffix of forged)
+        await publishRaw(target, { messageId: `to ${suffix}`, replyTo: `${DIRECT}.${suffix}` }, `to ${suffix}`);
+      await cluster.startMaster();
+      await untilAppended(
+        head,
+        forged.map((suffix) => `to ${suffix}`),
+      );
+      await cluster.onBroker(async (channel) => {
+        const statuses: unknown[] = [];
+        await channel.consume(DIRECT, (reply) => statuses.push(reply?.properties.headers?.status), { noAck: true });
+        // On RabbitMQ 3.10 the first replies can be lost with the connection.
+        await eventually('a reply arrives', () => {
+          channel.sendToQueue(target.queue, Buffer.from('text'), { messageId: randomUUID(), replyTo: DIRECT });
+          expect(statuses).toContain(201);
+        });
+      });
     }),
   );
 });

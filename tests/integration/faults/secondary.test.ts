@@ -138,9 +138,11 @@ it(
       const waiting = async () => (await channel.checkQueue(queue)).messageCount;
       for (let crash = 1; crash <= 22; crash += 1) {
         await clients.append('majority');
-        const node = await cluster.startSecondary(VICTIM, { DELAY_MS: '600000' });
-        await eventually('the backlog is delivered', async () => expect(await waiting()).toBe(0));
-        await node.kill();
+        // To the broker, a consumer that leaves without settling is a secondary that has crashed.
+        await cluster.onBroker(async (consumer) => {
+          await consumer.consume(queue, () => undefined);
+          await eventually('the backlog is delivered', async () => expect(await waiting()).toBe(0));
+        });
         await eventually('the backlog is back', async () => expect(await waiting()).toBeGreaterThanOrEqual(crash));
       }
     });

@@ -4,17 +4,33 @@
  */
 import { connect, type Socket } from 'node:net';
 import { eventually } from '#tests/support/eventually';
-import { onCluster, type RealNode } from '#tests/support/real/cluster';
+import { onCluster, onShared, RealCluster, type RealNode } from '#tests/support/real/cluster';
 
 const AT_ONCE_MS = 10_000;
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 /** Several times what the kernel buffers for a connection that is not read. */
 const LONG_READ = { lines: 400, bytes: 64 * 1024 };
 
+/** It lacks secondary-2, so an append with w=3 waits. */
+const sharedCluster = new RealCluster();
+/** The head before the test. */
+let head: number;
+
+beforeAll(() => sharedCluster.start(['secondary-1']));
+beforeEach(async () => {
+  ({ head } = await sharedCluster.master.health());
+});
+afterAll(() => sharedCluster.end());
+
+const shared = (play) =>
+  onShared(
+    () => sharedCluster,
+    () => play(sharedCluster),
+  );
+
 it(
   'a client writes w and timeoutMs into the URL, and is not left to wait',
-  onCluster({}, async (cluster) => {
-    const master = await cluster.start(['secondary-1']);
+  shared(async ({ master }) => {
     const body = '{"message": "from curl"}';
     const post = (path: string) => master.ask({ method: 'POST', path, headers: JSON_TYPE, body, withinMs: AT_ONCE_MS });
     expect((await post('/messages?w=1&timeoutMs=200')).status).toBe(201);
@@ -22,7 +38,7 @@ it(
     expect(late.json()).toMatchObject({ status: 504, stored: true, w: 3, committed: expect.any(Boolean) });
     const misspelt = await post('/messages?w=3&timeoutMS=200');
     expect(misspelt.json().detail).toMatch(/^timeoutMS: not known; known here: .*timeoutMs/);
-    expect((await master.entries()).length).toBe(2);
+    expect((await master.entries()).length).toBe(head + 2);
   }),
 );
 
@@ -42,8 +58,8 @@ it(
 
 it(
   'a client gathers the appends of many callers in one request: each has its own outcome, a retry appends nothing',
-  onCluster({}, async (cluster) => {
-    const master = await cluster.start(['secondary-1']);
+  shared(async (cluster) => {
+    const { master } = cluster;
     const lines = [
       ...Array.from({ length: 500 }, (_, at) => JSON.stringify({ message: `Msg${at}`, id: `id-${at}`, w: 2 })),
       '{"message": "absent", "id": "absent", "w": 3, "timeoutMs": 300}',
@@ -62,16 +78,14 @@ it(
     };
     const first = await post();
     expect(first.map(({ status }) => status)).toEqual([...Array(500).fill(201), 504, 400, 409]);
-    expect(first.slice(0, 501).map(({ seq }) => seq)).toEqual(Array.from({ length: 501 }, (_, at) => at + 1));
+    expect(first.slice(0, 501).map(({ seq }) => seq)).toEqual(Array.from({ length: 501 }, (_, at) => head + at + 1));
     expect(first.slice(500).map(({ stored }) => stored)).toEqual([true, false, false]);
     const again = await post();
     expect(again.map(({ status }) => status)).toEqual([...Array(500).fill(200), 504, 400, 409]);
     expect(again.map(({ seq }) => seq)).toEqual(first.map(({ seq }) => seq));
     const expected = [...Array.from({ length: 500 }, (_, at) => `Msg${at}`), 'absent'];
     for (const node of [master, cluster.node('secondary-1')])
-      await eventually('it has them all', async () =>
-        expect((await node.entries()).map(({ message }) => message)).toEqual(expected),
-      );
+      await eventually('it has them all', async () => expect((await node.messages()).slice(head)).toEqual(expected));
   }),
 );
 
@@ -135,8 +149,8 @@ it(
 
 it(
   'a page in a browser calls the nodes by a name of its own, and is refused',
-  onCluster({}, async (cluster) => {
-    const master = await cluster.start(['secondary-1']);
+  shared(async (cluster) => {
+    const { master } = cluster;
     for (const node of [master, cluster.node('secondary-1')]) {
       const answer = await node.ask({ path: '/messages', headers: { Host: 'rebound.example' } });
       expect(answer.json()).toMatchObject({ status: 421, type: '/problems/misdirected-request' });
