@@ -3,14 +3,15 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium } from 'playwright-core';
 
-const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
+/** The headless shell comes first, because it builds no browser window and so needs far less CPU. */
+const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
 export const NO_BROWSER = 'there is no Chromium here: apt-get install chromium, or CHROMIUM_PATH';
 
 /** Path of the program that CHROMIUM_PATH names, or of the first one that PATH has; null: there is none. */
 export function findBrowser(): string | null {
   const { CHROMIUM, CHROMIUM_PATH = CHROMIUM, PATH = '' } = process.env;
-  const places = PATH.split(delimiter).flatMap((folder) => NAMES.map((name) => join(folder, name)));
+  const places = NAMES.flatMap((name) => PATH.split(delimiter).map((folder) => join(folder, name)));
   const all = CHROMIUM_PATH === undefined ? places : [CHROMIUM_PATH, ...places];
   return all.find((place) => isProgram(place)) ?? null;
 }
