@@ -1,5 +1,7 @@
 /** The examples of the OpenAPI documents, sent to a fresh `npm start`. */
+
 import type { OpenApiDocument } from '#http/openapi/document';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { type ExampleRequest, exampleRequests } from '#tests/support/http/examples';
 import { makePlace, NpmStart, type Place, removePlace } from '#tests/support/real/npm-start';
@@ -42,14 +44,14 @@ async function failuresOf(node: number, requests: readonly ExampleRequest[]): Pr
   return failures;
 }
 
-test.each([
-  ['the master', 0],
-  ['a secondary', 1],
-])('every example succeeds at %s, and leaves the cluster and its entries whole', async (_, node) => {
-  const requests = exampleRequests(await documentOf(node));
-  expect(requests.length).toBeGreaterThan(40);
-  expect(await failuresOf(node, requests)).toEqual([]);
-  await eventually('all members vote', async () =>
-    expect(await (await fetch(`${urlOf(0)}/health`)).json()).toMatchObject({ first: 1, voters: { up: 3 } }),
-  );
-});
+test.each([...beyondCiSample(['the master', 0]), ['a secondary', 1]])(
+  'every example succeeds at %s, and leaves the cluster and its entries whole',
+  async (_, node) => {
+    const requests = exampleRequests(await documentOf(node));
+    expect(requests.length).toBeGreaterThan(40);
+    expect(await failuresOf(node, requests)).toEqual([]);
+    await eventually('all members vote', async () =>
+      expect(await (await fetch(`${urlOf(0)}/health`)).json()).toMatchObject({ first: 1, voters: { up: 3 } }),
+    );
+  },
+);

@@ -1,8 +1,10 @@
 /** What the reading commands of `rlog` show and say on real nodes, with and without a master. */
+
 import { once } from 'node:events';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { RlogClient } from '#client/client';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
@@ -88,7 +90,7 @@ async function readsBeforeAndAfterCrash(cluster: RealCluster): Promise<void> {
 
 it('a secondary passes reads on, and serves them itself only if asked', onCluster({}, readsBeforeAndAfterCrash));
 
-it(
+coveredBy('integration/client-default-reads')(
   'a stream is not reported as absent after a fixed master has crashed right after its receipt',
   onCluster({}, async (cluster) => {
     await cluster.start();
@@ -107,27 +109,26 @@ it(
   }),
 );
 
-it.each([
-  ['down', 'SIGKILL'],
-  ['frozen', 'SIGSTOP'],
-] as const)('a read says that it waits while the master is %s, and ends when it is back', (state, signal) =>
-  onCluster({}, async (cluster) => {
-    const master = await cluster.start();
-    await place(cluster);
-    if (state === 'down') await master.kill();
-    else master.process.signal(signal);
-    const said: string[] = [];
-    // The retry time outlasts the test, so the notice cannot come from its end.
-    const read = rlog('list --retry 1h', cluster.nodes, { printToStderr: (line) => said.push(line) });
-    await eventually('it says so', () => expect(said).not.toEqual([]));
-    if (state === 'down') await cluster.startMaster({ HTTP_PORT: new URL(master.url).port });
-    else master.process.signal('SIGCONT');
-    expect(await read).toMatchObject({ code: 0, out: PLACED });
-    expect(said).toEqual([expect.stringMatching(WAITING)]);
-  })(),
+it.each([['down', 'SIGKILL'], ...beyondCiSample(['frozen', 'SIGSTOP'])] as const)(
+  'a read says that it waits while the master is %s, and ends when it is back',
+  (state, signal) =>
+    onCluster({}, async (cluster) => {
+      const master = await cluster.start();
+      await place(cluster);
+      if (state === 'down') await master.kill();
+      else master.process.signal(signal);
+      const said: string[] = [];
+      // The retry time outlasts the test, so the notice cannot come from its end.
+      const read = rlog('list --retry 1h', cluster.nodes, { printToStderr: (line) => said.push(line) });
+      await eventually('it says so', () => expect(said).not.toEqual([]));
+      if (state === 'down') await cluster.startMaster({ HTTP_PORT: new URL(master.url).port });
+      else master.process.signal('SIGCONT');
+      expect(await read).toMatchObject({ code: 0, out: PLACED });
+      expect(said).toEqual([expect.stringMatching(WAITING)]);
+    })(),
 );
 
-it(
+coveredBy('integration/client-default-reads')(
   'an entry that a failover discards is shown only with --uncommitted',
   onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
     const link = await TcpProxy.open(brokerUrl());

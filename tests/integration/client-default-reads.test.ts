@@ -1,6 +1,8 @@
 /** A read with the default options shows every acknowledged append and only committed entries, or it fails. */
+
 import { RlogClient } from '#client/client';
 import { getRlogEventStore } from '#emmett/event-store';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { positions } from '#tests/support/client/positions';
 import { all, copyTo, messagesOf, SUM, type Target } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
@@ -212,7 +214,7 @@ test(
   }),
 );
 
-test(
+coveredBy('integration/cli-reads')(
   'with QUORUM_APPEND=false and absent voters, only committed: false shows a new entry',
   onCluster({ env: { QUORUM_APPEND: 'false' } }, async (cluster) => {
     const master = await cluster.start();
@@ -252,8 +254,7 @@ test(
 );
 
 test.each([
-  ['without retry', {}],
-  ['with park', { retry: { attempts: 1, park: copyTo('parked') } }],
+  ...beyondCiSample(['without retry', {}], ['with park', { retry: { attempts: 1, park: copyTo('parked') } }]),
   ['with handlerTimeoutMs and park', { handlerTimeoutMs: 2_000, retry: { attempts: 2, park: copyTo('parked') } }],
 ])("a handler's reads outlast an outage of the master, %s", (_, options) =>
   onCluster({}, async (cluster) => {

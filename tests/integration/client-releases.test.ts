@@ -1,6 +1,8 @@
 /** The manual's main calls between this checkout and a real build of the last release, in both directions. */
+
 import { RlogClient } from '#client/index';
 import { getRlogEventStore } from '#emmett/event-store';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { checks } from '#tests/support/client/checks';
 import { filters } from '#tests/support/client/filters';
 import { all, copyTo, SUM, type Target, toolsFor } from '#tests/support/client/target';
@@ -16,7 +18,7 @@ const formerClient = () => buildClientBeside(formerNodes());
 const adding = (...streams: string[]) => ({ ...SUM, streams, decide: () => [{ stream: streams[0], message: '1' }] });
 
 needing('the full Git history', describe).each([
-  ['this client at nodes of 0.10.0', currentClient, ['master', 'secondary-1']],
+  ...beyondCiSample(['this client at nodes of 0.10.0', currentClient, ['master', 'secondary-1']]),
   ['this client at a master of 0.10.0 and a new secondary', currentClient, ['master']],
   ['this client at a new master and a secondary of 0.10.0', currentClient, ['secondary-1']],
   ['the client of 0.10.0 at new nodes', formerClient, []],

@@ -6,6 +6,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { beyondCi, beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl } from '#tests/support/real/cluster';
 import { ROOT } from '#tools/build';
@@ -63,7 +64,11 @@ it('plays the whole exercise as plain text, whatever the settings of the shell a
 
 it.each([
   { step: 'blocking', env: { DEFAULT_W: '1' }, why: 'acknowledged by master, not by master, secondary-1, secondary-2' },
-  { step: 'quorum', env: { QUORUM_APPEND: 'false' }, why: 'without a quorum, the append was answered with 201' },
+  ...beyondCiSample({
+    step: 'quorum',
+    env: { QUORUM_APPEND: 'false' },
+    why: 'without a quorum, the append was answered with 201',
+  }),
 ])('fails at $step against a cluster with $env', async ({ step, env, why }) => {
   const { code, stdout, stderr } = await demo([step], env).ended;
   expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(/Step 1 of 1: .* failed/) });
@@ -92,7 +97,7 @@ it('names the steps when one is misspelt', async () => {
   });
 });
 
-it('the demo bypasses the proxy of NODE_USE_ENV_PROXY', async () => {
+beyondCi()('the demo bypasses the proxy of NODE_USE_ENV_PROXY', async () => {
   const connected = jest.fn((socket) => socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n'));
   const proxy = createServer(connected).listen(0, '127.0.0.1');
   await once(proxy, 'listening');

@@ -2,6 +2,7 @@
  * The examples of examples/, as a reader of their README would run them, on one log. The log is one of
  * `replicated-log/testing`, and this file an example of how to use it.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,6 +12,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { Page } from 'playwright-core';
 import { RlogClient } from 'replicated-log';
 import { startLog, type TestLog } from 'replicated-log/testing';
+import { beyondCi } from '#tests/support/ci-sample';
 import { launchBrowser, testInBrowser } from '../support/browser';
 import { eventually } from '../support/eventually';
 import { brokerUrl } from '../support/real/cluster';
@@ -146,7 +148,7 @@ it('the chat serves its page, and the log to the client in it', async () => {
   }
 });
 
-testInBrowser('two people in the chat see what each of them says, as text', async () => {
+beyondCi(testInBrowser)('two people in the chat see what each of them says, as text', async () => {
   const { found: url } = await untilSays(/http:\S+/, 'chat/server.mjs');
   const browser = await launchBrowser();
   try {

@@ -4,6 +4,7 @@ import { execFile, spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RlogClient } from '#client/index';
+import { beyondCi } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 
@@ -81,7 +82,7 @@ test(
   }),
 );
 
-testWithRequests(
+beyondCi(testWithRequests)(
   'the Python example appends, tails and consumes with a token while the master is killed',
   onCluster({ env: { ...ALL_PROMOTABLE, API_TOKEN: 'a-token-of-this-test' } }, async (cluster) => {
     const nodes = await Promise.all([

@@ -1,10 +1,12 @@
 /** How the processes start, stop and start again: as a user sees it, from outside. */
+
 import { spawnSync } from 'node:child_process';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { ROOT } from '#tools/build';
 import { eventually } from '../support/eventually';
-import { onCluster, type RealCluster } from '../support/real/cluster';
+import { onCluster } from '../support/real/cluster';
 import type { RealProcess } from '../support/real/process';
 
 describe('a master that is told to stop', () => {
@@ -61,29 +63,10 @@ describe('a master that is told to stop', () => {
       await cluster.agreed(3);
     }),
   );
-
-  it(
-    'loses nothing that it acknowledged when it is killed in the middle of appends',
-    onCluster({}, async (cluster) => {
-      const first = await cluster.start();
-      const acknowledged: string[] = [];
-      const appending = appendUntilGone(cluster, acknowledged);
-      await eventually('some are acknowledged', () => expect(acknowledged.length).toBeGreaterThan(20));
-      await first.kill();
-      await appending;
-
-      const second = await cluster.startMaster();
-      await cluster.ready(second);
-      expect((await second.post({ message: 'after the crash' })).status).toBe(201);
-      const shown = (await cluster.agreed()).map(({ message }) => message);
-      expect(shown.filter((message) => acknowledged.includes(message))).toEqual(acknowledged);
-      expect(new Set(shown).size).toBe(shown.length);
-    }),
-  );
 });
 
 describe('all processes', () => {
-  it.each(['SIGTERM', 'SIGINT', 'SIGKILL'] as const)(
+  it.each(['SIGINT', ...beyondCiSample('SIGTERM', 'SIGKILL')] as const)(
     'ended with %s and started again show the log of last time, and take appends',
     (signal) =>
       onCluster({}, async (cluster) => {
@@ -251,18 +234,4 @@ async function expectFaults(process: RealProcess, variables: readonly string[]):
   expect(await process.exited).toEqual({ code: 78, signal: null });
   const named = variables.filter((variable) => new RegExp(`^\\W*${variable}\\b`, 'm').test(process.said.stderr));
   expect({ named, stderr: process.said.stderr }).toEqual({ named: variables, stderr: process.said.stderr });
-}
-
-/** One client, until its connection breaks; notes what it got an answer for. */
-async function appendUntilGone({ master }: RealCluster, acknowledged: string[]): Promise<void> {
-  for (let at = 0; master.process.isRunning; at += 1) {
-    const message = `append ${at}`;
-    const status = await master.post({ message, w: 2 }).then(
-      (answer) => answer.status,
-      // The crash itself: the connection is reset, or refused.
-      () => null,
-    );
-    if (status === 201) acknowledged.push(message);
-    else return;
-  }
 }

@@ -21,7 +21,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { VERSION } from '#process/version';
-import { beyondCiSample } from '#tests/support/ci-sample';
+import { beyondCi, beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { withQuietTerminals } from '#tests/support/quiet-terminals';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
@@ -152,14 +152,14 @@ it('is imported and required in Node as the same classes', async () => {
   expect(await evaluate('tarball', script)).toBe('true true function\n');
 });
 
-it('rlog demo plays steps of the exercise', async () => {
+beyondCi(it)('rlog demo plays steps of the exercise', async () => {
   const rlog = pathOf('tarball', 'node_modules/.bin/rlog');
   const env = { ...process.env, AMQP_URL: process.env.RLOG_TEST_AMQP_URL };
   const { stdout } = await promisify(execFile)(rlog, ['demo', 'echo', 'retry'], { cwd: pathOf('tarball'), env });
   expect(stdout).toContain('2 of 2 steps passed');
 });
 
-needing('bash, curl and the script of util-linux')(
+beyondCi(needing('bash, curl and the script of util-linux'))(
   'the guide, followed in order from the tarball, compiles under strict and shows what it prints',
   async () => {
     const place = await makePlace(4);
@@ -296,12 +296,15 @@ it('the standalone client brings no other package', () => {
   expect(packages).toEqual(['replicated-log-client']);
 });
 
-it('npm ci --omit=dev needs no sources, and installs what a build needs to run', async () => {
-  for (const path of ['package.json', 'package-lock.json', '.npmrc', 'dist'])
-    cpSync(pathOf('source', path), pathOf('production', path), { recursive: true });
-  await run('production', 'npm', 'ci', '--omit=dev', '--prefer-offline');
-  expect(await run('production', 'node', 'dist/packages/cli/main.js', '--version')).toBe(`${VERSION}\n`);
-});
+coveredBy('acceptance/compose', it)(
+  'npm ci --omit=dev needs no sources, and installs what a build needs to run',
+  async () => {
+    for (const path of ['package.json', 'package-lock.json', '.npmrc', 'dist'])
+      cpSync(pathOf('source', path), pathOf('production', path), { recursive: true });
+    await run('production', 'npm', 'ci', '--omit=dev', '--prefer-offline');
+    expect(await run('production', 'node', 'dist/packages/cli/main.js', '--version')).toBe(`${VERSION}\n`);
+  },
+);
 
 it('a build makes rlog executable, for symbolic links to it', async () => {
   const program = pathOf('source', 'dist/packages/cli/main.js');

@@ -1,8 +1,10 @@
 /** The first append and the requests of the tutorial, typed into PowerShell after the manual's set-up for Windows. */
+
 import { execFile, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ROOT } from '#tools/build';
@@ -26,7 +28,7 @@ async function type(cluster: RealCluster, passing: string, lines: readonly strin
   return (await promisify(execFile)('pwsh', ['-NoProfile', '-NonInteractive', '-Command', script], { env })).stdout;
 }
 
-(hasPwsh ? test : test.skip).each(['Standard', 'Legacy'])(
+(hasPwsh ? test : test.skip).each(['Standard', ...beyondCiSample('Legacy')])(
   'the requests of the manual work in PowerShell with %s argument passing (needs pwsh)',
   (passing) =>
     onCluster({}, async (cluster) => {

@@ -1,10 +1,12 @@
 /** One cluster behind real nginx and haproxy, used with curl, the client, rlog and Python. */
+
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RlogClient } from '#client/client';
 import { freePorts } from '#launcher/broker/ports';
+import { beyondCi } from '#tests/support/ci-sample';
 import { launchBrowser, testInBrowser } from '../support/browser';
 import { eventually } from '../support/eventually';
 import { RealCluster } from '../support/real/cluster';
@@ -144,7 +146,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
     await cluster.end();
   });
 
-  describe('nginx with proxy_pass alone', () => {
+  beyondCi(describe)('nginx with proxy_pass alone', () => {
     testOrdinaryUse(() => at(DEFAULTS));
     testWithdrawal(() => at(DEFAULTS));
 
@@ -208,7 +210,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
         expect([link, (await fetch(new URL(link, url), { method: 'HEAD' })).status]).toEqual([link, 200]);
     });
 
-    testInBrowser('the console shows the other nodes', async () => {
+    beyondCi(testInBrowser)('the console shows the other nodes', async () => {
       const browser = await launchBrowser();
       try {
         const page = await browser.newPage();
@@ -222,11 +224,11 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
     });
   });
 
-  describe("haproxy's address of the master", () => {
+  beyondCi(describe)("haproxy's address of the master", () => {
     testWithdrawal(() => at(MASTER_ONLY));
   });
 
-  describe('round-robin haproxy', () => {
+  beyondCi(describe)('round-robin haproxy', () => {
     beforeAll(untilBalanced);
     testOrdinaryUse(() => at(ROUND_ROBIN));
 
@@ -238,7 +240,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
     });
   });
 
-  describe('round-robin haproxy as the PUBLIC_URL of all nodes', () => {
+  beyondCi(describe)('round-robin haproxy as the PUBLIC_URL of all nodes', () => {
     beforeAll(async () => {
       await Promise.all(cluster.nodes.map((node) => node.kill()));
       await startNodes(() => at(ROUND_ROBIN));
@@ -262,7 +264,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
     });
   });
 
-  test("the role check leads Python's urllib to the master across a failover", async () => {
+  beyondCi()("the role check leads Python's urllib to the master across a failover", async () => {
     const script = join(__dirname, '../../examples/append_urllib.py');
     const append = async (message: string) => JSON.parse(await run('python3', script, at(MASTER_ONLY), message));
     const statuses = (role: string) =>

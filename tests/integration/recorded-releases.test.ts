@@ -1,4 +1,5 @@
 /** What every release has stored (tests/contract/releases) comes up whole on a real master, in format 3. */
+
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import type { Entry } from '#protocol/entry';
 import { entryOf } from '#protocol/record';
 import { loadStore } from '#tests/contract/releases/ballast';
 import { RECORDED, RECORDED_VERSIONS, storedRecords } from '#tests/contract/releases/recording';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
@@ -16,6 +18,8 @@ import { findBroker } from './amqp/amqp-support';
 /** The last release whose logs have format 2. */
 const FORMAT_2 = '0.2.0-4f3fc41';
 const WITH_RUNNING_LOG = RECORDED_VERSIONS.filter((version) => existsSync(join(RECORDED, version, 'entries.ndjson')));
+/** One release of each format. tests/contract/releases/compatibility.system.test.ts opens the data of all. */
+const IN_CI = [FORMAT_2, '0.3.0'];
 const DIE_AT_SYNC = `--require ${JSON.stringify(join(__dirname, '../support/real/die-at-sync.js'))}`;
 
 /**
@@ -80,15 +84,18 @@ async function expectWhole(cluster: RealCluster, { kept, trimmed }: Record<strin
   await again.kill();
 }
 
-describe.each(WITH_RUNNING_LOG)('release %s', (version) => {
-  test.each(RECORDINGS)('$files comes up', (recording) =>
-    onOwnVhost(async (cluster) => {
-      const entries = await load(cluster, version, recording);
-      await cluster.start();
-      await expectWhole(cluster, entries);
-    }),
-  );
-});
+describe.each([...IN_CI, ...beyondCiSample(...WITH_RUNNING_LOG.filter((each) => !IN_CI.includes(each)))])(
+  'release %s',
+  (version) => {
+    test.each(RECORDINGS)('$files comes up', (recording) =>
+      onOwnVhost(async (cluster) => {
+        const entries = await load(cluster, version, recording);
+        await cluster.start();
+        await expectWhole(cluster, entries);
+      }),
+    );
+  },
+);
 
 // This recording is no running log: its configuration names a store that does not exist, so it needs a force.
 test('the store of 0.1.0 comes up', () =>
@@ -105,7 +112,7 @@ test('the store of 0.1.0 comes up', () =>
     await expectWhole(cluster, { kept, trimmed: [] });
   }));
 
-test.each([RECORDINGS[0], RECORDINGS[1], RECORDINGS[4]])(
+coveredBy('scenario/log-format').each([RECORDINGS[0], RECORDINGS[1], RECORDINGS[4]])(
   '$files of format 2 comes up after a kill before any sync of its first start',
   (recording) =>
     onOwnVhost(async (cluster) => {

@@ -1,6 +1,8 @@
 /** `rlog relay` as a process, between a real log and a real broker. */
+
 import { connect } from 'amqplib';
 import { RlogClient } from '#client/client';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, RealCluster } from '#tests/support/real/cluster';
 import { restoreLog, rlog, startRestored } from '#tests/support/real/erasure';
@@ -98,21 +100,24 @@ it('reports unroutable entries, repeats them after a rewind, and keeps its posit
   expect(queue.messages).toHaveLength(2);
 });
 
-it.each([1, 50])('a new relay with %i in flight holds its backlog until a queue is bound', async (inFlight) => {
-  const [name, more] = [`new${inFlight}`, ['--in-flight', `${inFlight}`]];
-  const seqs = await fill(name, 100);
-  const held = new RegExp(`entry ${seqs[0]} is unroutable.*never passed an entry.*--drop-unroutable`);
-  const first = startRelay(name, { more });
-  ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf(name))));
-  await says(first, held);
-  expect(await first.end('SIGTERM')).toMatchObject({ code: 0 });
-  expect(await log.consumers()).toContainEqual(expect.objectContaining({ name, position: 0, lag: 100 }));
-  await says(startRelay(name, { more }), held);
-  const queue = await bind(name, { exchange: { durable: true, autoDelete: false } });
-  await queue.listen();
-  await queue.has(seqs);
-  expect(seqsOf(queue.messages)).toEqual(seqs);
-});
+it.each([50, ...beyondCiSample(1)])(
+  'a new relay with %i in flight holds its backlog until a queue is bound',
+  async (inFlight) => {
+    const [name, more] = [`new${inFlight}`, ['--in-flight', `${inFlight}`]];
+    const seqs = await fill(name, 100);
+    const held = new RegExp(`entry ${seqs[0]} is unroutable.*never passed an entry.*--drop-unroutable`);
+    const first = startRelay(name, { more });
+    ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf(name))));
+    await says(first, held);
+    expect(await first.end('SIGTERM')).toMatchObject({ code: 0 });
+    expect(await log.consumers()).toContainEqual(expect.objectContaining({ name, position: 0, lag: 100 }));
+    await says(startRelay(name, { more }), held);
+    const queue = await bind(name, { exchange: { durable: true, autoDelete: false } });
+    await queue.listen();
+    await queue.has(seqs);
+    expect(seqsOf(queue.messages)).toEqual(seqs);
+  },
+);
 
 it('a standby takes over after kill -9, and from a relay that has lost its broker', async () => {
   const [queue, proxy] = [await bind('kill'), await proxied()];

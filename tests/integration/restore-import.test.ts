@@ -1,8 +1,10 @@
 /** Restores beside a trim, imports at the size limit, and retries with expired ids, on real nodes. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
+import { coveredBy } from '#tests/support/ci-sample';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { runRlog } from '#tests/support/run-rlog';
 
@@ -43,7 +45,7 @@ async function restore(cluster: RealCluster, former: RealNode, options: readonly
   return master;
 }
 
-describe.each([
+coveredBy('unit/shared/storage/backup/restore-point.system', describe).each([
   ['a new log', []],
   ['the same log', ['--same-log']],
 ])('restored as %s', (_, options: readonly string[]) => {
@@ -84,7 +86,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/trims')(
   'a retried unit with partly expired ids is in doubt, for HTTP and the client',
   onCluster({ secondaries: [], env: { ID_RETENTION: '5' } }, async (cluster) => {
     const master = await cluster.start();

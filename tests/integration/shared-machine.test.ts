@@ -1,8 +1,10 @@
 /** Several users run `npm start` on one machine or one broker, and each keeps a separate log. */
+
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { greet } from '#launcher/broker/given-broker';
 import { provideBroker } from '#launcher/broker/provide';
+import { beyondCi } from '#tests/support/ci-sample';
 import { HttpNode } from '#tests/support/http/http-node';
 import { brokerUrl, onCluster } from '#tests/support/real/cluster';
 import { makePlace, NpmStart, type Place, removePlace } from '#tests/support/real/npm-start';
@@ -37,7 +39,7 @@ async function expectRefused(place: Place, launcher: NpmStart): Promise<void> {
   expect(existsSync(join(place.dataDir, 'master'))).toBe(false);
 }
 
-it('two launchers that start together get a broker each, with the documented login', async () => {
+beyondCi()('two launchers that start together get a broker each, with the documented login', async () => {
   const places = [await makePlace(), await makePlace()];
   const launchers = places.map((place) => start(place, { LOG_NAME: 'rlog' }));
   await Promise.all(launchers.map((launcher) => launcher.isUp()));
@@ -48,30 +50,36 @@ it('two launchers that start together get a broker each, with the documented log
   for (const ui of uis) expect((await fetch(`${ui}/api/users`, { headers })).status).toBe(200);
 });
 
-it('a broker that has taken the port of a crashed one refuses its nodes, and is not mistaken for it', async () => {
-  const options = { name: 'rlog', env: process.env, log: () => undefined };
-  const brokers = [await provideBroker(options)];
-  try {
-    const [crashed] = brokers;
-    await crashed.kill();
-    brokers.push(await provideBroker({ ...options, ports: { amqp: Number(new URL(crashed.amqpUrl).port) } }));
-    await expect(greet(crashed.amqpUrl)).resolves.toMatch(/^RabbitMQ/);
-    await expect(greet(crashed.privateUrl)).rejects.toThrow(/ACCESS.REFUSED/);
-    await expect(crashed.start()).rejects.toMatchObject({ code: 'port-taken' });
-  } finally {
-    await Promise.all(brokers.map((broker) => broker.stop()));
-  }
-});
+beyondCi()(
+  'a broker that has taken the port of a crashed one refuses its nodes, and is not mistaken for it',
+  async () => {
+    const options = { name: 'rlog', env: process.env, log: () => undefined };
+    const brokers = [await provideBroker(options)];
+    try {
+      const [crashed] = brokers;
+      await crashed.kill();
+      brokers.push(await provideBroker({ ...options, ports: { amqp: Number(new URL(crashed.amqpUrl).port) } }));
+      await expect(greet(crashed.amqpUrl)).resolves.toMatch(/^RabbitMQ/);
+      await expect(greet(crashed.privateUrl)).rejects.toThrow(/ACCESS.REFUSED/);
+      await expect(crashed.start()).rejects.toMatchObject({ code: 'port-taken' });
+    } finally {
+      await Promise.all(brokers.map((broker) => broker.stop()));
+    }
+  },
+);
 
-it('of two launchers with one AMQP_URL, one exits and names LOG_NAME, and starts under another name', async () => {
-  const places = [await makePlace(), await makePlace()];
-  const launchers = places.map((place) => start(place, { AMQP_URL: brokerUrl(), LOG_NAME: places[0].logName }));
-  const loser = await Promise.race(launchers.map((launcher, at) => launcher.ended().then(() => at)));
-  await expectRefused(places[loser], launchers[loser]);
-  await start(places[loser], { AMQP_URL: brokerUrl(), LOG_NAME: places[1].logName }).isUp();
-  await launchers[1 - loser].isUp();
-  await expectSeparateLogs(places);
-});
+beyondCi()(
+  'of two launchers with one AMQP_URL, one exits and names LOG_NAME, and starts under another name',
+  async () => {
+    const places = [await makePlace(), await makePlace()];
+    const launchers = places.map((place) => start(place, { AMQP_URL: brokerUrl(), LOG_NAME: places[0].logName }));
+    const loser = await Promise.race(launchers.map((launcher, at) => launcher.ended().then(() => at)));
+    await expectRefused(places[loser], launchers[loser]);
+    await start(places[loser], { AMQP_URL: brokerUrl(), LOG_NAME: places[1].logName }).isUp();
+    await launchers[1 - loser].isUp();
+    await expectSeparateLogs(places);
+  },
+);
 
 it(
   'a launcher refuses a log of which any node runs without a launcher',

@@ -1,4 +1,5 @@
 /** What a master says about running nodes that are no members. */
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '../support/eventually';
 import { onCluster } from '../support/real/cluster';
 import { runRlog } from '../support/run-rlog';
@@ -30,7 +31,7 @@ it(
   }),
 );
 
-it.each(['stop', 'kill'])('the master is ok again after a %s of the unlisted node', (end) =>
+it.each(['kill', ...beyondCiSample('stop')])('the master is ok again after a %s of the unlisted node', (end) =>
   onCluster({ secondaries: [] }, async (cluster) => {
     const master = await cluster.start();
     const stray = await cluster.startSecondary('stray');

@@ -1,6 +1,8 @@
 /** A graceful shutdown closes each AMQP connection with connection.close, as the broker's own log shows. */
+
 import { AmqpConnection } from '#amqp/connection';
 import { AmqpSession } from '#amqp/session';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
@@ -41,7 +43,7 @@ async function stopAll(cluster: RealCluster) {
 }
 
 testWithPrivateNode.each([
-  ['fixed roles', {}],
+  ...beyondCiSample(['fixed roles', {}]),
   ['an append queue and a committed stream', { APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true' }],
   ['promotable nodes', { PROMOTABLE: 'true' }],
 ])('a graceful shutdown with %s leaves no warning at the broker', async (_, env) => {

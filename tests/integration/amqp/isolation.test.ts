@@ -1,5 +1,7 @@
 /** A failure of one connection or queue at the broker stays with the part of the log that uses it. */
+
 import { connect } from 'amqplib';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
@@ -14,7 +16,7 @@ async function append({ master }: RealCluster, message: string, w: number): Prom
 
 it.each([
   ['append queue', 'APPEND_QUEUE', 'appendsQueue'],
-  ['committed stream', 'COMMITTED_STREAM', 'committedStream'],
+  ...beyondCiSample(['committed stream', 'COMMITTED_STREAM', 'committedStream']),
 ] as const)(
   'the %s fails alone when the broker closes its connection, and /health names the cause',
   (_, setting, name) =>

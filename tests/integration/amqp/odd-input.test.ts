@@ -2,10 +2,13 @@
  * Odd ids, properties and headers neither end the master's broker session nor block the append
  * queue or the committed stream. Run it on RabbitMQ 3.10 and 4: they convert messages differently.
  */
+
 import { randomUUID } from 'node:crypto';
 import { type ConsumeMessage, connect } from 'amqplib';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onShared, RealCluster } from '#tests/support/real/cluster';
+import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
 import { publishOverAmqp10, utf8 } from './amqp10-sender';
 import { type Field, hex, joined, nestedArrays, publishRaw, type RawProperties, table, text } from './raw-message';
 
@@ -86,168 +89,173 @@ const REJECTED: Readonly<Record<string, RawProperties>> = {
   'an id that is not UTF-8': { messageId: notUtf8(255), correlationId: notUtf8(255), contentType: notUtf8(255) },
 };
 
-describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
-  const url = brokerUrl();
-  const env = { QUEUE_TYPE, APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true' };
-  let cluster: RealCluster;
-  let target: { readonly url: string; readonly queue: string };
-  let replies: string;
+describe.each([TEST_QUEUE_TYPE, ...beyondCiSample(TEST_QUEUE_TYPE === 'classic' ? 'quorum' : 'classic')])(
+  'with %s queues',
+  (QUEUE_TYPE) => {
+    const url = brokerUrl();
+    const env = { QUEUE_TYPE, APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true' };
+    let cluster: RealCluster;
+    let target: { readonly url: string; readonly queue: string };
+    let replies: string;
 
-  beforeAll(async () => {
-    cluster = new RealCluster({ secondaries: ['secondary-1'], env });
-    target = { url, queue: cluster.topology.appendsQueue };
-    replies = `replies-of-${cluster.log}`;
-    await cluster.start();
-    await eventually('the queues exist', async () =>
-      expect(await cluster.hasQueue(cluster.topology.rejectedAppendsQueue)).toBe(true),
-    );
-  });
-
-  afterAll(async () => {
-    await cluster.end();
-    const { appendsQueue, rejectedAppendsQueue, committedStream } = cluster.topology;
-    await cluster.onBroker(async (channel) => {
-      for (const queue of [appendsQueue, rejectedAppendsQueue, committedStream, replies])
-        await channel.deleteQueue(queue);
-    });
-  });
-
-  const story = (play: () => Promise<void>) => onShared(() => cluster, play);
-  const eventsOf = (name: RegExp) => cluster.master.process.lines.filter(({ event }) => name.test(String(event)));
-
-  /** A lost session, channel or publish is logged with its reason. */
-  function expectUndisturbed(): void {
-    expect(eventsOf(/^(broker|appends|stream)\..*(ended|failed|put-off|restarted)$/)).toEqual([]);
-  }
-
-  /** Takes the messages out of a queue. A stream keeps them. */
-  function read(queue: string, count: number, offset: object = {}): Promise<readonly ConsumeMessage[]> {
-    return cluster.onBroker(async (channel) => {
-      const messages: ConsumeMessage[] = [];
-      await channel.prefetch(1_000);
-      await channel.consume(queue, (message) => message && messages.push(message), { arguments: offset });
-      await eventually(`${queue} has ${count} messages`, () => expect(messages.length).toBe(count));
-      for (const message of messages) channel.ack(message);
-      await channel.close();
-      return messages;
-    });
-  }
-
-  /** Waits until the log's messages after the first `head` are these. */
-  const untilAppended = (head: number, messages: readonly string[], patience = {}) =>
-    eventually(
-      'the messages are appended',
-      async () => expect((await cluster.master.messages()).slice(head)).toEqual(messages),
-      patience,
-    );
-
-  const readStream = (stream: string, count: number) => read(stream, count, { 'x-stream-offset': 'first' });
-
-  it(
-    'the stream carries every id in the body, and ordinary ids as message_id too',
-    story(async () => {
-      const ordinary = ['a', UUID, 'urn:uuid:short', `${FALSE_UUID}x`, 'é😀 "\\', 'x'.repeat(128)];
-      const odd = [...FALSE_UUIDS, 'é'.repeat(128)];
-      for (const id of [...odd, ...ordinary]) await cluster.master.post({ id, message: 'text', w: 1 });
-      const messages = await readStream(cluster.topology.committedStream, odd.length + ordinary.length);
-      expect(messages.map(({ content }) => JSON.parse(content.toString()).id)).toEqual([...odd, ...ordinary]);
-      expect(messages.map(({ properties }) => properties.messageId)).toEqual([
-        ...odd.map(() => undefined),
-        ...ordinary,
-      ]);
-      expectUndisturbed();
-    }),
-  );
-
-  it(
-    'messages with odd properties are appended',
-    story(async () => {
-      for (const [name, properties] of Object.entries(APPENDED)) {
-        await publishRaw(target, { messageId: name, ...properties }, name).catch((cause) => {
-          throw new Error(`the broker refused ${name}`, { cause });
-        });
-        await eventually(`${name}: appended`, async () => expect(await cluster.master.messages()).toContain(name));
-      }
-      await publishRaw(target, { messageId: 'last', replyTo: cluster.topology.appendsQueue }, 'last');
-      await read(cluster.topology.rejectedAppendsQueue, 1);
-      expectUndisturbed();
-    }),
-  );
-
-  it.each([131_072, 8_192])('invalid messages reach the rejected queue, with frames of %d bytes', (frameMax) =>
-    story(async () => {
-      await cluster.master.stop();
-      await cluster.ready(await cluster.startMaster({ AMQP_URL: `${url}?frameMax=${frameMax}` }));
-      for (const [name, properties] of Object.entries(REJECTED))
-        await publishRaw(target, { messageId: name, ...properties }, name);
-      const names = Object.keys(REJECTED);
-      const rejected = await read(cluster.topology.rejectedAppendsQueue, names.length);
-      const found = rejected.map(({ content, properties }) => [content.toString(), properties.headers?.status]);
-      expect(Object.fromEntries(found)).toEqual(Object.fromEntries(names.map((name) => [name, 400])));
-      expectUndisturbed();
-    })(),
-  );
-
-  it(
-    'a stream can be the reply queue, whatever the correlation id',
-    story(async () => {
-      await cluster.onBroker((channel) => channel.assertQueue(replies, { arguments: { 'x-queue-type': 'stream' } }));
-      for (const correlationId of [UUID, FALSE_UUID])
-        await publishRaw(target, { messageId: correlationId, correlationId, replyTo: replies }, 'text');
-      const answers = (await readStream(replies, 2)).map(({ properties }) => properties);
-      expect(answers).toContainEqual(expect.objectContaining({ correlationId: UUID }));
-      expect(answers.map((answer) => answer.headers?.correlation_id)).toContain(FALSE_UUID);
-      expectUndisturbed();
-    }),
-  );
-
-  it(
-    'AMQP 1.0 messages are appended in order, except those that the broker cannot convert',
-    story(async () => {
-      const uuid = joined(hex('98'), notUtf8(16));
-      if (!(await hasAmqp10(url))) {
-        await expect(publishOverAmqp10(target, 'a', uuid)).rejects.toThrow(/closed the connection|ECONNRESET/);
-        return;
-      }
-      const { head } = await cluster.master.health();
-      await cluster.master.stop();
-      const properties = { a: utf8('x'.repeat(100_000)), X: uuid, b: utf8(''), Y: uuid, Z: uuid, c: utf8('') };
-      for (const [id, property] of Object.entries(properties)) await publishOverAmqp10(target, id, property);
-      await cluster.startMaster();
-      await untilAppended(head, ['a', 'b', 'c'], { withinMs: 100_000 });
-      const discarded = () => eventsOf(/^appends\.discarded$/);
-      await eventually('three messages are discarded', () => expect(discarded()).toHaveLength(3), { withinMs: 60_000 });
-      await publishOverAmqp10(target, 'd', utf8(''));
-      await untilAppended(head, ['a', 'b', 'c', 'd']);
-    }),
-  );
-
-  // This test can end a session and leave appends in the queue, so it comes last.
-  it(
-    'a forged direct reply-to is appended, and a real one gets its reply',
-    story(async () => {
-      const forged = ['', 'x', '!.!', 'AAAA.AAAA', 'g2EB.eA==', 'a.b.c', 'é', UNKNOWN_BROKER];
-      const { head } = await cluster.master.health();
-      await cluster.master.stop();
-      for (const suffix of forged)
-        await publishRaw(target, { messageId: `to ${suffix}`, replyTo: `${DIRECT}.${suffix}` }, `to ${suffix}`);
-      await cluster.startMaster();
-      await untilAppended(
-        head,
-        forged.map((suffix) => `to ${suffix}`),
+    beforeAll(async () => {
+      cluster = new RealCluster({ secondaries: ['secondary-1'], env });
+      target = { url, queue: cluster.topology.appendsQueue };
+      replies = `replies-of-${cluster.log}`;
+      await cluster.start();
+      await eventually('the queues exist', async () =>
+        expect(await cluster.hasQueue(cluster.topology.rejectedAppendsQueue)).toBe(true),
       );
+    });
+
+    afterAll(async () => {
+      await cluster.end();
+      const { appendsQueue, rejectedAppendsQueue, committedStream } = cluster.topology;
       await cluster.onBroker(async (channel) => {
-        const statuses: unknown[] = [];
-        await channel.consume(DIRECT, (reply) => statuses.push(reply?.properties.headers?.status), { noAck: true });
-        // On RabbitMQ 3.10 the first replies can be lost with the connection.
-        await eventually('a reply arrives', () => {
-          channel.sendToQueue(target.queue, Buffer.from('text'), { messageId: randomUUID(), replyTo: DIRECT });
-          expect(statuses).toContain(201);
-        });
+        for (const queue of [appendsQueue, rejectedAppendsQueue, committedStream, replies])
+          await channel.deleteQueue(queue);
       });
-    }),
-  );
-});
+    });
+
+    const story = (play: () => Promise<void>) => onShared(() => cluster, play);
+    const eventsOf = (name: RegExp) => cluster.master.process.lines.filter(({ event }) => name.test(String(event)));
+
+    /** A lost session, channel or publish is logged with its reason. */
+    function expectUndisturbed(): void {
+      expect(eventsOf(/^(broker|appends|stream)\..*(ended|failed|put-off|restarted)$/)).toEqual([]);
+    }
+
+    /** Takes the messages out of a queue. A stream keeps them. */
+    function read(queue: string, count: number, offset: object = {}): Promise<readonly ConsumeMessage[]> {
+      return cluster.onBroker(async (channel) => {
+        const messages: ConsumeMessage[] = [];
+        await channel.prefetch(1_000);
+        await channel.consume(queue, (message) => message && messages.push(message), { arguments: offset });
+        await eventually(`${queue} has ${count} messages`, () => expect(messages.length).toBe(count));
+        for (const message of messages) channel.ack(message);
+        await channel.close();
+        return messages;
+      });
+    }
+
+    /** Waits until the log's messages after the first `head` are these. */
+    const untilAppended = (head: number, messages: readonly string[], patience = {}) =>
+      eventually(
+        'the messages are appended',
+        async () => expect((await cluster.master.messages()).slice(head)).toEqual(messages),
+        patience,
+      );
+
+    const readStream = (stream: string, count: number) => read(stream, count, { 'x-stream-offset': 'first' });
+
+    it(
+      'the stream carries every id in the body, and ordinary ids as message_id too',
+      story(async () => {
+        const ordinary = ['a', UUID, 'urn:uuid:short', `${FALSE_UUID}x`, 'é😀 "\\', 'x'.repeat(128)];
+        const odd = [...FALSE_UUIDS, 'é'.repeat(128)];
+        for (const id of [...odd, ...ordinary]) await cluster.master.post({ id, message: 'text', w: 1 });
+        const messages = await readStream(cluster.topology.committedStream, odd.length + ordinary.length);
+        expect(messages.map(({ content }) => JSON.parse(content.toString()).id)).toEqual([...odd, ...ordinary]);
+        expect(messages.map(({ properties }) => properties.messageId)).toEqual([
+          ...odd.map(() => undefined),
+          ...ordinary,
+        ]);
+        expectUndisturbed();
+      }),
+    );
+
+    it(
+      'messages with odd properties are appended',
+      story(async () => {
+        for (const [name, properties] of Object.entries(APPENDED)) {
+          await publishRaw(target, { messageId: name, ...properties }, name).catch((cause) => {
+            throw new Error(`the broker refused ${name}`, { cause });
+          });
+          await eventually(`${name}: appended`, async () => expect(await cluster.master.messages()).toContain(name));
+        }
+        await publishRaw(target, { messageId: 'last', replyTo: cluster.topology.appendsQueue }, 'last');
+        await read(cluster.topology.rejectedAppendsQueue, 1);
+        expectUndisturbed();
+      }),
+    );
+
+    it.each([131_072, 8_192])('invalid messages reach the rejected queue, with frames of %d bytes', (frameMax) =>
+      story(async () => {
+        await cluster.master.stop();
+        await cluster.ready(await cluster.startMaster({ AMQP_URL: `${url}?frameMax=${frameMax}` }));
+        for (const [name, properties] of Object.entries(REJECTED))
+          await publishRaw(target, { messageId: name, ...properties }, name);
+        const names = Object.keys(REJECTED);
+        const rejected = await read(cluster.topology.rejectedAppendsQueue, names.length);
+        const found = rejected.map(({ content, properties }) => [content.toString(), properties.headers?.status]);
+        expect(Object.fromEntries(found)).toEqual(Object.fromEntries(names.map((name) => [name, 400])));
+        expectUndisturbed();
+      })(),
+    );
+
+    it(
+      'a stream can be the reply queue, whatever the correlation id',
+      story(async () => {
+        await cluster.onBroker((channel) => channel.assertQueue(replies, { arguments: { 'x-queue-type': 'stream' } }));
+        for (const correlationId of [UUID, FALSE_UUID])
+          await publishRaw(target, { messageId: correlationId, correlationId, replyTo: replies }, 'text');
+        const answers = (await readStream(replies, 2)).map(({ properties }) => properties);
+        expect(answers).toContainEqual(expect.objectContaining({ correlationId: UUID }));
+        expect(answers.map((answer) => answer.headers?.correlation_id)).toContain(FALSE_UUID);
+        expectUndisturbed();
+      }),
+    );
+
+    it(
+      'AMQP 1.0 messages are appended in order, except those that the broker cannot convert',
+      story(async () => {
+        const uuid = joined(hex('98'), notUtf8(16));
+        if (!(await hasAmqp10(url))) {
+          await expect(publishOverAmqp10(target, 'a', uuid)).rejects.toThrow(/closed the connection|ECONNRESET/);
+          return;
+        }
+        const { head } = await cluster.master.health();
+        await cluster.master.stop();
+        const properties = { a: utf8('x'.repeat(100_000)), X: uuid, b: utf8(''), Y: uuid, Z: uuid, c: utf8('') };
+        for (const [id, property] of Object.entries(properties)) await publishOverAmqp10(target, id, property);
+        await cluster.startMaster();
+        await untilAppended(head, ['a', 'b', 'c'], { withinMs: 100_000 });
+        const discarded = () => eventsOf(/^appends\.discarded$/);
+        await eventually('three messages are discarded', () => expect(discarded()).toHaveLength(3), {
+          withinMs: 60_000,
+        });
+        await publishOverAmqp10(target, 'd', utf8(''));
+        await untilAppended(head, ['a', 'b', 'c', 'd']);
+      }),
+    );
+
+    // This test can end a session and leave appends in the queue, so it comes last.
+    it(
+      'a forged direct reply-to is appended, and a real one gets its reply',
+      story(async () => {
+        const forged = ['', 'x', '!.!', 'AAAA.AAAA', 'g2EB.eA==', 'a.b.c', 'é', UNKNOWN_BROKER];
+        const { head } = await cluster.master.health();
+        await cluster.master.stop();
+        for (const suffix of forged)
+          await publishRaw(target, { messageId: `to ${suffix}`, replyTo: `${DIRECT}.${suffix}` }, `to ${suffix}`);
+        await cluster.startMaster();
+        await untilAppended(
+          head,
+          forged.map((suffix) => `to ${suffix}`),
+        );
+        await cluster.onBroker(async (channel) => {
+          const statuses: unknown[] = [];
+          await channel.consume(DIRECT, (reply) => statuses.push(reply?.properties.headers?.status), { noAck: true });
+          // On RabbitMQ 3.10 the first replies can be lost with the connection.
+          await eventually('a reply arrives', () => {
+            channel.sendToQueue(target.queue, Buffer.from('text'), { messageId: randomUUID(), replyTo: DIRECT });
+            expect(statuses).toContain(201);
+          });
+        });
+      }),
+    );
+  },
+);
 
 /** RabbitMQ 3 needs a plugin for it, which the test brokers lack. */
 async function hasAmqp10(url: string): Promise<boolean> {

@@ -3,6 +3,7 @@
  * fetches shrink; an entry that no message could carry is refused before it has a seq; one that is
  * in the log is named, and everything else goes on.
  */
+import { beyondCi } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { launchStrictBroker, type StrictBroker } from '#tests/support/real/strict-broker';
@@ -101,7 +102,7 @@ it(
   }),
 );
 
-it(
+beyondCi()(
   'an entry that got its seq while the broker was unknown stops neither reads nor appends with w=1',
   play({ QUORUM_APPEND: 'false' }, async (cluster) => {
     await cluster.start();

@@ -2,7 +2,9 @@
  * Queues of the log that are otherwise than the master declares them: other arguments, another type,
  * a policy of the broker's operator. The log works with all of them, and says what is in its way.
  */
+
 import type { QueueType } from '#protocol/topology';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
@@ -44,9 +46,11 @@ async function append(cluster: RealCluster, message: string, w: number | 'all'):
 }
 
 it.each<[string, Queues, Queues]>([
-  ['another QUEUE_MAX_BYTES', { type: 'classic' }, { type: 'classic', maxBytes: '1000000' }],
   ['QUEUE_TYPE=quorum in place of classic', { type: 'classic' }, { type: 'quorum' }],
-  ['QUEUE_TYPE=classic in place of quorum', { type: 'quorum' }, { type: 'classic' }],
+  ...beyondCiSample(
+    ['another QUEUE_MAX_BYTES', { type: 'classic' }, { type: 'classic', maxBytes: '1000000' }],
+    ['QUEUE_TYPE=classic in place of quorum', { type: 'quorum' }, { type: 'classic' }],
+  ),
 ])(
   'after a restart with %s the queues are declared anew: what was in them is fetched, and who waits for all is answered',
   (_, before, after) =>
@@ -87,7 +91,7 @@ it(
 
 it.each([
   ['a short message TTL', { 'message-ttl': 2_000 }, '^LOG\\.control\\.', 'control.secondary-1', 'quorum'],
-  ['a length', { 'max-length': 3 }, '^LOG\\.', 'replies', 'classic'],
+  ...beyondCiSample(['a length', { 'max-length': 3 }, '^LOG\\.', 'replies', 'classic']),
 ] as const)(
   'a policy that sets %s is named in /health with the queue, until it is gone',
   (_, definition, pattern, queue, type) =>
@@ -117,7 +121,7 @@ it.each([
     )(),
 );
 
-it(
+coveredBy('unit/services/master/broker/queue-watch')(
   "Amazon MQ's default policy is logged, and /health stays ok",
   play(
     () => ({ MANAGEMENT_URL: broker.management, QUEUE_TYPE: 'quorum', APPEND_QUEUE: 'true' }),
@@ -136,7 +140,7 @@ it(
   ),
 );
 
-it(
+coveredBy('unit/services/master/broker/queue-watch')(
   'without the management api /health says that it is not known whether policies limit the queues',
   play(
     () => ({}),
@@ -148,7 +152,7 @@ it(
   ),
 );
 
-it(
+coveredBy('integration/faults/broker-objects')(
   'a policy that makes a queue of an offline member expire costs fetches, and no entry',
   play(
     () => ({}),

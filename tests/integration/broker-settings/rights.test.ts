@@ -3,7 +3,9 @@
  * tells the broker's own reason in its log, in /health and in a 503, and goes on by itself when it
  * is granted what was missing.
  */
+
 import { randomUUID } from 'node:crypto';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
@@ -99,8 +101,7 @@ it(
 
 it.each([
   ['declare', ['^$', ALL, ALL]],
-  ['write', [ALL, '^$', ALL]],
-  ['read', [ALL, ALL, '^$']],
+  ...beyondCiSample(['write', [ALL, '^$', ALL]], ['read', [ALL, ALL, '^$']]),
 ] as const)('a user without the right to %s is named, and the node goes on when it is granted', (_, rights) =>
   play(async (cluster) => {
     await grant(rights);

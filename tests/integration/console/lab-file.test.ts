@@ -1,4 +1,5 @@
 /** The file of `rlog lab --out` in a browser: by double click, on a static server, and inside a course page. */
+
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { pathToFileURL } from 'node:url';
 import type { Browser } from 'playwright-core';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { ROOT } from '#tools/build';
 
@@ -104,7 +106,7 @@ test('the file is smaller than 1.5 MB, and names no path of the machine that bui
 
 testInBrowser.each([
   ['from the disk', () => fileUrl],
-  ['below a path of a static server', () => `${origin}${PATH}`],
+  ...beyondCiSample(['below a path of a static server', () => `${origin}${PATH}`]),
 ])('a lesson plays %s without a request', async (_, url) => {
   const { page, complaints, requests } = await visit(url());
   await page.getByRole('link', { name: 'Play the first scene' }).click();
@@ -112,7 +114,7 @@ testInBrowser.each([
   expect({ complaints, requests }).toEqual({ complaints: [], requests: [url()] });
 });
 
-testInBrowser.each(['embedded', 'sandboxed'])('a lesson plays in an iframe, %s', async (course) => {
+testInBrowser.each(['sandboxed', ...beyondCiSample('embedded')])('a lesson plays in an iframe, %s', async (course) => {
   const { page, complaints, requests } = await visit(`${origin}/${course}`);
   const lab = page.frameLocator('iframe');
   await page.locator('iframe').scrollIntoViewIfNeeded();

@@ -1,4 +1,5 @@
 /** The lab in a browser, as `npm run lab` serves it. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import type { Call, FromWorker } from '#console/lab/play/calls';
 import { serveConsole } from '#launcher/lab';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { ROOT } from '#tools/build';
 
@@ -41,7 +43,7 @@ async function visit(address: string): Promise<{ readonly page: Page; readonly c
 }
 
 testInBrowser('a seed has the same trace hash in the browser as in Node', async () => {
-  const seeds = Array.from({ length: 24 }, (_, at) => 1 + at);
+  const seeds = [1, 2, 3, 4, ...beyondCiSample(...Array.from({ length: 20 }, (_, at) => 5 + at))];
   // No page is there, and so no other lab that takes time.
   const { page } = await visit('nothing');
   const worker = readdirSync(join(BUILT, 'assets')).find((name) => /^worker-.*\.js$/.test(name));
@@ -119,10 +121,12 @@ testInBrowser('the switch replays a scene without its rule, joins the link, and 
 
 testInBrowser.each([
   ['self-check&step=5', /client of Msg3\s*w=3 · waits/],
-  ['split-brain&step=4', /client of Late.*waits at node-1/],
   ['quorum&step=5&without=quorum', /client of Msg2.*acknowledged, lost/],
-  ['heartbeats&step=2', /secondary-1\s*Suspected/],
-  ['retry&step=3', /secondary-1\s*Healthy, 1 duplicate/],
+  ...beyondCiSample(
+    ['split-brain&step=4', /client of Late.*waits at node-1/],
+    ['heartbeats&step=2', /secondary-1\s*Suspected/],
+    ['retry&step=3', /secondary-1\s*Healthy, 1 duplicate/],
+  ),
 ])('the diagram of scene %s shows %s', async (scene, text) => {
   const { page } = await visit(`#lab?scene=${scene}`);
   await page.getByRole('button', { name: 'Slow motion' }).click();

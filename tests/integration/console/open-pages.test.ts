@@ -2,10 +2,12 @@
  * A page that stays open shows what a freshly loaded one shows, and agrees with `/health`. A page of every
  * node of `npm start` stays open through a seeded sequence of changes, and is checked after each.
  */
+
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRandom } from '#simulator/seeded-random';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl } from '#tests/support/real/cluster';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
@@ -201,41 +203,41 @@ const EPISODES = {
   },
 };
 
-testInBrowser.each([
-  ['fixed roles', []],
-  ['--equal', ['--equal']],
-])(`with %s, open pages stay true (seed ${SEED})`, async (name, options) => {
-  const random = new SeededRandom(SEED).split(name);
-  const [place, browser] = await Promise.all([makePlace(), launchBrowser()]);
-  const cluster = new WatchedCluster(browser, place);
-  cluster.setToken(cluster.token);
-  const isEqual = options.length > 0;
-  // A busy machine can stall a master beyond the default election timeout.
-  const env = {
-    AMQP_URL: brokerUrl(),
-    API_TOKEN_FILE: cluster.tokenFile,
-    READ_TOKEN: READER,
-    ...(isEqual && { ELECTION_TIMEOUT_MS: '3000' }),
-  };
-  const launcher = new NpmStart(place, options, { env });
-  try {
-    await launcher.isUp();
-    for (const id of IDS) cluster.pages.set(id, await cluster.open(id, cluster.token));
-    for (const episode of random.shuffle(Object.values(EPISODES))) {
-      await cluster.order('POST', '/messages', { message: episode.name, w: 'all' });
-      const { node: master } = await eventually('the log is healthy', async () => {
-        const health = await cluster.leader();
-        expect(health).toMatchObject({ status: 'ok' });
-        return health;
-      });
-      const secondary = random.pick(IDS.filter((id) => id !== master));
-      for await (const step of episode(cluster, { master, secondary, isEqual })) await cluster.check(step);
+testInBrowser.each([...beyondCiSample(['fixed roles', []]), ['--equal', ['--equal']]])(
+  `with %s, open pages stay true (seed ${SEED})`,
+  async (name, options) => {
+    const random = new SeededRandom(SEED).split(name);
+    const [place, browser] = await Promise.all([makePlace(), launchBrowser()]);
+    const cluster = new WatchedCluster(browser, place);
+    cluster.setToken(cluster.token);
+    const isEqual = options.length > 0;
+    // A busy machine can stall a master beyond the default election timeout.
+    const env = {
+      AMQP_URL: brokerUrl(),
+      API_TOKEN_FILE: cluster.tokenFile,
+      READ_TOKEN: READER,
+      ...(isEqual && { ELECTION_TIMEOUT_MS: '3000' }),
+    };
+    const launcher = new NpmStart(place, options, { env });
+    try {
+      await launcher.isUp();
+      for (const id of IDS) cluster.pages.set(id, await cluster.open(id, cluster.token));
+      for (const episode of random.shuffle(Object.values(EPISODES))) {
+        await cluster.order('POST', '/messages', { message: episode.name, w: 'all' });
+        const { node: master } = await eventually('the log is healthy', async () => {
+          const health = await cluster.leader();
+          expect(health).toMatchObject({ status: 'ok' });
+          return health;
+        });
+        const secondary = random.pick(IDS.filter((id) => id !== master));
+        for await (const step of episode(cluster, { master, secondary, isEqual })) await cluster.check(step);
+      }
+    } finally {
+      await browser.close();
+      launcher.signal('SIGTERM');
+      await launcher.ended();
+      await removePlace(place, [launcher]);
+      rmSync(cluster.tokenFile);
     }
-  } finally {
-    await browser.close();
-    launcher.signal('SIGTERM');
-    await launcher.ended();
-    await removePlace(place, [launcher]);
-    rmSync(cluster.tokenFile);
-  }
-});
+  },
+);

@@ -1,8 +1,10 @@
 /** Every kind of call leaves a bad node: with a list of URLs or a balancer, with and without a deadline. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { RlogClient } from '#client/client';
 import { RefusedError, TimeoutError, UnreachableError } from '#client/errors';
 import { freePortRow } from '#testing/free-port-row';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onShared, RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { missingTools, startHttpBalancer, startLink, startTcpBalancer } from '#tests/support/real/reverse-proxies';
@@ -175,13 +177,10 @@ const FOLLOWERS: Record<
   const twoWays = () => [turn++, turn++].map((at) => WAYS[at % WAYS.length]);
 
   test.each([
-    ['frozen', 'secondary'],
     ['frozen', 'master'],
     ['full', 'secondary'],
-    ['full', 'master'],
     ['cut-off', 'secondary'],
-    ['cut-off', 'master'],
-    ['slow', 'secondary'],
+    ...beyondCiSample(['frozen', 'secondary'], ['full', 'master'], ['cut-off', 'master'], ['slow', 'secondary']),
   ])(
     'every call succeeds despite a %s %s',
     onShared(
@@ -296,7 +295,7 @@ const FOLLOWERS: Record<
     ),
   );
 
-  test(
+  coveredBy('unit/packages/client/transport/hedge')(
     'an append that waits for a slow member is hedged, and its receipt is that of a new entry',
     onShared(
       () => cluster,

@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';
@@ -68,61 +69,68 @@ function appended(cluster: RealCluster, entry: object) {
   return eventually('an append is acknowledged', attempt, LONG);
 }
 
-describe.each([
-  ['fixed roles', {}],
-  ['promotable nodes', { PROMOTABLE: 'true' }],
-])('with %s', (_, env) => {
-  it(
-    'running nodes repair what a read or the scrub finds, without an election',
-    onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000' } }, async (cluster) => {
-      await cluster.start();
-      await cluster.untilAllVote();
-      // More than the cache holds.
-      await fill(cluster, { padding: 8_000 });
-      const before = [storeIdsOf(cluster), (await cluster.master.health()).epoch];
-      flipEntry(cluster.dataDirOf('secondary-1'), 300);
-      flipEntry(cluster.dataDirOf('master'), 600);
-      await untilWhole(cluster.node('secondary-1'), 300);
-      const segment = join(cluster.dataDirOf('master'), '0000000000000001.log');
-      await eventually(
-        'the scrub has repaired the master',
-        async () => expect(readFileSync(segment).includes('<600>')).toBe(true),
-        LONG,
-      );
-      await eventually(
-        'the pass is complete',
-        async () => expect(await cluster.master.health()).toHaveProperty('scrubbedAt'),
-        LONG,
-      );
-      expect((await cluster.master.get('/metrics')).text).toMatch(/^rlog_store_scrub_timestamp_seconds\{.*\} 1\d{9}/m);
-      expect(await appended(cluster, { message: 'after', id: 'after' })).toMatchObject({ seq: ENTRIES + 1 });
-      expect([storeIdsOf(cluster), (await cluster.master.health()).epoch]).toEqual(before);
-    }),
-  );
+describe.each([...beyondCiSample(['fixed roles', {}]), ['promotable nodes', { PROMOTABLE: 'true' }]])(
+  'with %s',
+  (_, env) => {
+    it(
+      'running nodes repair what a read or the scrub finds, without an election',
+      onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000' } }, async (cluster) => {
+        await cluster.start();
+        await cluster.untilAllVote();
+        // More than the cache holds.
+        await fill(cluster, { padding: 8_000 });
+        const before = [storeIdsOf(cluster), (await cluster.master.health()).epoch];
+        flipEntry(cluster.dataDirOf('secondary-1'), 300);
+        flipEntry(cluster.dataDirOf('master'), 600);
+        await untilWhole(cluster.node('secondary-1'), 300);
+        const segment = join(cluster.dataDirOf('master'), '0000000000000001.log');
+        await eventually(
+          'the scrub has repaired the master',
+          async () => expect(readFileSync(segment).includes('<600>')).toBe(true),
+          LONG,
+        );
+        await eventually(
+          'the pass is complete',
+          async () => expect(await cluster.master.health()).toHaveProperty('scrubbedAt'),
+          LONG,
+        );
+        expect((await cluster.master.get('/metrics')).text).toMatch(
+          /^rlog_store_scrub_timestamp_seconds\{.*\} 1\d{9}/m,
+        );
+        expect(await appended(cluster, { message: 'after', id: 'after' })).toMatchObject({ seq: ENTRIES + 1 });
+        expect([storeIdsOf(cluster), (await cluster.master.health()).epoch]).toEqual(before);
+      }),
+    );
 
-  it(
-    'a damaged entry on each node, and one that only a single node has intact, lose nothing',
-    onCluster({ env }, async (cluster) => {
-      await cluster.start();
-      await cluster.untilAllVote();
-      await fill(cluster);
-      const before = storeIdsOf(cluster);
-      await Promise.all(cluster.nodes.map((node) => node.kill()));
-      const damage = { master: [151, 800], 'secondary-1': [301, 800], 'secondary-2': [601] };
-      for (const [id, seqs] of Object.entries(damage)) for (const seq of seqs) flipEntry(cluster.dataDirOf(id), seq);
-      await Promise.all(NODES.map((id) => start(cluster, id)));
-      for (const [id, seqs] of Object.entries(damage)) for (const seq of seqs) await untilWhole(cluster.node(id), seq);
-      for (const seq of [151, 301, 601, 800])
-        expect(
-          await appended(cluster, { id: `id-${seq}`, stream: `s-${Math.floor((seq - 1) / 10)}`, message: `<${seq}>` }),
-        ).toMatchObject({ seq });
-      await cluster.agreed(ENTRIES);
-      expect(storeIdsOf(cluster)).toEqual(before);
-    }),
-  );
-});
+    it(
+      'a damaged entry on each node, and one that only a single node has intact, lose nothing',
+      onCluster({ env }, async (cluster) => {
+        await cluster.start();
+        await cluster.untilAllVote();
+        await fill(cluster);
+        const before = storeIdsOf(cluster);
+        await Promise.all(cluster.nodes.map((node) => node.kill()));
+        const damage = { master: [151, 800], 'secondary-1': [301, 800], 'secondary-2': [601] };
+        for (const [id, seqs] of Object.entries(damage)) for (const seq of seqs) flipEntry(cluster.dataDirOf(id), seq);
+        await Promise.all(NODES.map((id) => start(cluster, id)));
+        for (const [id, seqs] of Object.entries(damage))
+          for (const seq of seqs) await untilWhole(cluster.node(id), seq);
+        for (const seq of [151, 301, 601, 800])
+          expect(
+            await appended(cluster, {
+              id: `id-${seq}`,
+              stream: `s-${Math.floor((seq - 1) / 10)}`,
+              message: `<${seq}>`,
+            }),
+          ).toMatchObject({ seq });
+        await cluster.agreed(ENTRIES);
+        expect(storeIdsOf(cluster)).toEqual(before);
+      }),
+    );
+  },
+);
 
-it(
+coveredBy('damage/damage')(
   'a node waits for the only intact copy, and meanwhile votes, acks and serves the other entries',
   onCluster({}, async (cluster) => {
     await cluster.start();
@@ -173,7 +181,7 @@ it(
   }),
 );
 
-it(
+coveredBy('integration/faults/holes')(
   'a force on the last voter, which has a damaged record, says what it sets aside, and keeps what it then promises',
   onCluster({}, async (cluster) => {
     await cluster.start();
@@ -213,42 +221,45 @@ it(
   }),
 );
 
-describe('a single node that has trimmed to entry 901', () => {
-  async function restartedWith(cluster: RealCluster, seq: number): Promise<RealNode> {
-    await cluster.start();
-    await fill(cluster, { ids: ['master'] });
-    expect(await rlog(cluster, 'trim', '901', '--yes')).toMatchObject({ code: 0 });
-    await cluster.master.stop();
-    flipEntry(cluster.dataDirOf('master'), seq);
-    return cluster.startMaster();
-  }
-
-  it(
-    'loses nothing to damage in entry 501',
-    onCluster({ secondaries: [] }, async (cluster) => {
-      await untilWhole(await restartedWith(cluster, 501), 1_000);
-      expect(await appended(cluster, { id: 'id-501', stream: 's-50', message: '<501>' })).toMatchObject({
-        seq: 501,
-        trimmed: true,
-      });
-      expect(await appended(cluster, { id: 'new', stream: 's-50', message: 'm' })).toMatchObject({
-        seq: 1_001,
-        version: 11,
-      });
-    }),
-  );
-
-  it(
-    'serves no trimmed entry after damage in entry 951, a force and a restart',
-    onCluster({ secondaries: [] }, async (cluster) => {
-      await restartedWith(cluster, 951);
-      expect(await rlog(cluster, 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
+coveredBy('unit/shared/storage/disk/repair/holes.system', describe)(
+  'a single node that has trimmed to entry 901',
+  () => {
+    async function restartedWith(cluster: RealCluster, seq: number): Promise<RealNode> {
+      await cluster.start();
+      await fill(cluster, { ids: ['master'] });
+      expect(await rlog(cluster, 'trim', '901', '--yes')).toMatchObject({ code: 0 });
       await cluster.master.stop();
-      const master = await cluster.startMaster();
-      expect((await master.get('/messages?from=1')).json()).toMatchObject({ status: 410, first: 901 });
-    }),
-  );
-});
+      flipEntry(cluster.dataDirOf('master'), seq);
+      return cluster.startMaster();
+    }
+
+    it(
+      'loses nothing to damage in entry 501',
+      onCluster({ secondaries: [] }, async (cluster) => {
+        await untilWhole(await restartedWith(cluster, 501), 1_000);
+        expect(await appended(cluster, { id: 'id-501', stream: 's-50', message: '<501>' })).toMatchObject({
+          seq: 501,
+          trimmed: true,
+        });
+        expect(await appended(cluster, { id: 'new', stream: 's-50', message: 'm' })).toMatchObject({
+          seq: 1_001,
+          version: 11,
+        });
+      }),
+    );
+
+    it(
+      'serves no trimmed entry after damage in entry 951, a force and a restart',
+      onCluster({ secondaries: [] }, async (cluster) => {
+        await restartedWith(cluster, 951);
+        expect(await rlog(cluster, 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
+        await cluster.master.stop();
+        const master = await cluster.startMaster();
+        expect((await master.get('/messages?from=1')).json()).toMatchObject({ status: 410, first: 901 });
+      }),
+    );
+  },
+);
 
 onSmallDisk(
   'a backup of a trimmed log takes no space on the master, and works while its disk is full',

@@ -3,8 +3,10 @@
  * another log, forces, removals. What nodes with another log hold is never touched, and a node is asked again
  * and again until it says what it must.
  */
+
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 
@@ -67,7 +69,7 @@ function written(bytes: Buffer): string {
   return bytes.subarray(0, end).toString('base64');
 }
 
-it(
+coveredBy('scenario/borders')(
   'a master with open membership that loses its disk fetches the log that its id names, and bootstraps no other',
   onCluster({ secondaries: ['secondary-1', 'secondary-2'], env: { OPEN_MEMBERSHIP: 'true' } }, async (cluster) => {
     const open = { SECONDARIES: '', LOG_ID: 'new' };
@@ -99,7 +101,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/borders')(
   'two nodes that never had the log are heard first: a young log is bootstrapped anew, and those who know better keep what they hold',
   onCluster({ secondaries: ['s1', 's2', 's3', 's4'] }, async (cluster) => {
     const master = await cluster.start(['s1', 's2']);
@@ -164,7 +166,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/borders')(
   'a secondary with the folder of a former life of the log is foreign, until it is wiped',
   onCluster({}, async (cluster) => {
     const master = await cluster.start();
@@ -194,7 +196,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/borders')(
   'a master with the folder of another log takes no append, and the members keep what they hold',
   onCluster({}, async (cluster) => {
     const master = await cluster.start();
@@ -235,7 +237,7 @@ it.each([
 ] as const)(
   'a node whose %s is not that of its folder is refused at the start with exit code 78, and names both',
   (_variable, env, named) =>
-    onCluster({}, async (cluster) => {
+    onCluster({ secondaries: [] }, async (cluster) => {
       const master = await cluster.start();
       await append(master, 'a');
       const { log } = await healthOf(master);
@@ -248,7 +250,7 @@ it.each([
     })(),
 );
 
-it(
+coveredBy('scenario/positions')(
   'a member that is removed stays removed over a restart of the master though it lives, and comes back when it is taken in',
   onCluster({ env: { OPEN_MEMBERSHIP: 'true' } }, async (cluster) => {
     const master = await cluster.start();
@@ -312,7 +314,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/borders')(
   'a secondary that is put back to an older copy of its folder becomes another store, and gets what it lacks',
   onCluster({}, async (cluster) => {
     const master = await cluster.start();

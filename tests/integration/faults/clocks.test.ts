@@ -1,8 +1,10 @@
 /** A start at a time, on real nodes whose wall clocks are set back. */
+
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
+import { coveredBy } from '#tests/support/ci-sample';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
@@ -85,18 +87,20 @@ it(
   }),
 );
 
-it.each(['failover', 'transfer'])('no entry is missed after a %s to a node whose clock is behind', (change) =>
-  onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
-    // Both successors are behind, because a master would correct a single late clock by the median.
-    shiftClocks(-10 * MINUTE_MS);
-    const master = await cluster.startMaster();
-    await Promise.all(cluster.secondaryIds.map((id) => cluster.startSecondary(id, SHIFTED)));
-    await cluster.ready(master);
-    await cluster.untilAllVote();
-    await expectNoneMissed(cluster, () =>
-      change === 'failover' ? master.kill() : rlog(cluster, 'members', 'transfer', 'secondary-1'),
-    );
-  })(),
+coveredBy('unit/services/master/requests/inherited-timestamp').each(['failover', 'transfer'])(
+  'no entry is missed after a %s to a node whose clock is behind',
+  (change) =>
+    onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
+      // Both successors are behind, because a master would correct a single late clock by the median.
+      shiftClocks(-10 * MINUTE_MS);
+      const master = await cluster.startMaster();
+      await Promise.all(cluster.secondaryIds.map((id) => cluster.startSecondary(id, SHIFTED)));
+      await cluster.ready(master);
+      await cluster.untilAllVote();
+      await expectNoneMissed(cluster, () =>
+        change === 'failover' ? master.kill() : rlog(cluster, 'members', 'transfer', 'secondary-1'),
+      );
+    })(),
 );
 
 it.each([
@@ -118,7 +122,7 @@ it.each([
   })(),
 );
 
-it(
+coveredBy('unit/services/master/requests/inherited-timestamp')(
   'a clock that was years ahead freezes no timestamp, and its correction causes a warning',
   onCluster(ALONE, async (cluster) => {
     const master = await cluster.start();

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
+import { coveredBy } from '#tests/support/ci-sample';
 import { all, copyTo, messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
@@ -157,7 +158,7 @@ it(
   }),
 );
 
-it.each([
+coveredBy('unit/packages/client/consume/replaced-log').each([
   ['a new log', []],
   ['the same log', ['--same-log']],
 ])('idle readers notice a restore of an older backup as %s', (_, options: readonly string[]) =>

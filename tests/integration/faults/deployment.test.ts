@@ -1,5 +1,7 @@
 /** A service's readers while it is deployed, and while disks of the log fill. */
+
 import { RlogClient } from '#client/client';
+import { beyondCi, beyondCiSample } from '#tests/support/ci-sample';
 import { all, messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
@@ -86,7 +88,7 @@ function pod(urls, types, database) {
   return self;
 }
 
-onSmallDisk(
+beyondCi(onSmallDisk)(
   'a rolling deployment adds an event type while the first listed secondary fills, and the read model equals the log',
   withSmall(['secondary-1'], async (cluster) => {
     const full = cluster.node('secondary-1');
@@ -120,7 +122,7 @@ onSmallDisk(
   }),
 );
 
-for (const small of [['master'], SECONDARIES, ['master', ...SECONDARIES]])
+for (const small of [['master', ...SECONDARIES], ...beyondCiSample(['master'], SECONDARIES)])
   onSmallDisk(
     `a consumer without output works off its backlog while the disks of ${small.join(', ')} are full`,
     withSmall(small, async (cluster) => {

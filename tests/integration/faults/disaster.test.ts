@@ -2,11 +2,13 @@
  * Everything is lost: all nodes, their disks, and the broker's data. What is left is a backup, and clients
  * that do not know which of their appends it has.
  */
+
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { followEvents } from '#tests/support/http/event-stream';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -138,7 +140,7 @@ describe.each([
     }),
   );
 
-  it(
+  coveredBy('scenario/borders')(
     'a node that comes back with the former log is truncated by nobody',
     onCluster({}, async (cluster) => {
       const { log: former } = await begin(cluster);
@@ -168,7 +170,7 @@ describe.each([
   );
 });
 
-it(
+coveredBy('unit/shared/storage/backup/trimmed.system')(
   'where any node may lead, any of them can get the folder',
   onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
     await begin(cluster);

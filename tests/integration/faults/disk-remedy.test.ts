@@ -1,5 +1,7 @@
 /** Real disks that fill, and real folders that must lose the bytes of purged and expired entries. */
+
 import { readFileSync } from 'node:fs';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { filesWith } from '#tests/support/files-with';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
@@ -66,9 +68,11 @@ function holdersOf(cluster: RealCluster, text: string): string[] {
 
 onSmallDisk.each([
   ['both secondaries', SECONDARIES, 4 * MIB],
-  ['one secondary', ['secondary-2'], 4 * MIB],
-  ['all nodes', NODES, 4 * MIB],
-  ['both secondaries, with DISK_FREE_MIN=0', SECONDARIES, 0],
+  ...beyondCiSample(
+    ['one secondary', ['secondary-2'], 4 * MIB],
+    ['all nodes', NODES, 4 * MIB],
+    ['both secondaries, with DISK_FREE_MIN=0', SECONDARIES, 0],
+  ),
 ])('a trim frees the full disks of %s, and appends resume', (_, small, freeBytesMin) =>
   onCluster({}, async (cluster) => {
     await startSmall(cluster, small, freeBytesMin);
@@ -98,7 +102,7 @@ onSmallDisk(
   }),
 );
 
-onSmallDisk(
+coveredBy('scenario/disk-remedy', onSmallDisk)(
   'a master that is restarted with RETENTION_BYTES frees its full secondaries',
   onCluster({}, async (cluster) => {
     await startSmall(cluster, SECONDARIES, MIB);
@@ -142,7 +146,7 @@ test(
   }),
 );
 
-test(
+coveredBy('unit/services/master/retention/retention')(
   'RETENTION_AGE expires the only entry of a quiet log, and its bytes leave the disks',
   onCluster({ env: { RETENTION_AGE: '5s' } }, async (cluster) => {
     const master = await cluster.start();

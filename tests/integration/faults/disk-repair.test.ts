@@ -1,4 +1,5 @@
 /** Corruption on real disks with little free space, with and without other nodes. */
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';
@@ -29,34 +30,34 @@ async function writeAndTrim(cluster: RealCluster): Promise<void> {
   expect(await rlog(cluster, 'trim', '4', '--purge', '--yes')).toMatchObject({ code: 0 });
 }
 
-onSmallDisk.each([
-  ['secondary-1', 95],
-  ['secondary-1', 3],
-  ['master', 3],
-])('%s, whose log fills 60 %% of its disk, repairs entry %d', (id, seq) =>
-  onCluster({}, async (cluster) => {
-    const { dataDir } = SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 16 * MIB);
-    const env = (node: string) => (node === id ? { DATA_DIR: dataDir, DISK_FREE_MIN: String(MIB) } : {});
-    const start = (node: string) =>
-      node === 'master' ? cluster.startMaster(env(node)) : cluster.startSecondary(node, env(node));
-    await Promise.all(['master', 'secondary-1', 'secondary-2'].map(start));
-    await cluster.ready(cluster.master);
-    await cluster.untilAllVote();
-    await fill(cluster.master);
-    await cluster.node(id).stop();
-    flipEntry(dataDir, seq);
-    const node = await start(id);
-    await eventually(
-      'it holds the log again',
-      async () => {
-        expect((await node.get(`/messages/${seq}`)).status).toBe(200);
-        expect((await cluster.master.post({ message: 'again', id: 'a', w: 'all', timeoutMs: 1_000 })).status).toBe(200);
-        expect(await node.health()).not.toHaveProperty('losses');
-      },
-      { withinMs: 60_000 },
-    );
-    await cluster.agreed(ENTRIES + 1);
-  })(),
+onSmallDisk.each([...beyondCiSample(['secondary-1', 95], ['secondary-1', 3]), ['master', 3]])(
+  '%s, whose log fills 60 %% of its disk, repairs entry %d',
+  (id, seq) =>
+    onCluster({}, async (cluster) => {
+      const { dataDir } = SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 16 * MIB);
+      const env = (node: string) => (node === id ? { DATA_DIR: dataDir, DISK_FREE_MIN: String(MIB) } : {});
+      const start = (node: string) =>
+        node === 'master' ? cluster.startMaster(env(node)) : cluster.startSecondary(node, env(node));
+      await Promise.all(['master', 'secondary-1', 'secondary-2'].map(start));
+      await cluster.ready(cluster.master);
+      await cluster.untilAllVote();
+      await fill(cluster.master);
+      await cluster.node(id).stop();
+      flipEntry(dataDir, seq);
+      const node = await start(id);
+      await eventually(
+        'it holds the log again',
+        async () => {
+          expect((await node.get(`/messages/${seq}`)).status).toBe(200);
+          expect((await cluster.master.post({ message: 'again', id: 'a', w: 'all', timeoutMs: 1_000 })).status).toBe(
+            200,
+          );
+          expect(await node.health()).not.toHaveProperty('losses');
+        },
+        { withinMs: 60_000 },
+      );
+      await cluster.agreed(ENTRIES + 1);
+    })(),
 );
 
 onSmallDisk(

@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expectConverged } from '#tests/support/checks/converged';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { flipBit } from '#tests/support/real/bit-flip';
@@ -180,11 +181,14 @@ async function useUpSpace(cluster: RealCluster, clients: Clients, isUsedUp: () =
   throw new Error(`a full disk has taken ${SPACE_BYTES} bytes`);
 }
 
-describe.each(['last', 'middle'] as const)('a bit that flips in the %s record of a stopped', (which) => {
-  it.each([SECONDARY, 'master'])('%s is found at the start, named, and repaired from the others', (id) =>
-    onCluster({}, (cluster) => flipAndRepair(cluster, id, which))(),
-  );
-});
+coveredBy('integration/faults/bit-rot', describe).each(['last', 'middle'] as const)(
+  'a bit that flips in the %s record of a stopped',
+  (which) => {
+    it.each([SECONDARY, 'master'])('%s is found at the start, named, and repaired from the others', (id) =>
+      onCluster({}, (cluster) => flipAndRepair(cluster, id, which))(),
+    );
+  },
+);
 
 async function flipAndRepair(cluster: RealCluster, id: string, which: 'last' | 'middle'): Promise<void> {
   const isMaster = id === 'master';
@@ -205,8 +209,9 @@ async function flipAndRepair(cluster: RealCluster, id: string, which: 'last' | '
   await expectConverged(cluster, clients);
 }
 
-it.each(['false', 'true'])('corruption that a read finds is repaired without a restart (PROMOTABLE=%s)', (PROMOTABLE) =>
-  onCluster({ env: { PROMOTABLE } }, repairWhileRunning)(),
+coveredBy('integration/faults/bit-rot').each(['false', 'true'])(
+  'corruption that a read finds is repaired without a restart (PROMOTABLE=%s)',
+  (PROMOTABLE) => onCluster({ env: { PROMOTABLE } }, repairWhileRunning)(),
 );
 
 async function repairWhileRunning(cluster: RealCluster): Promise<void> {

@@ -1,7 +1,9 @@
 /** A trim on full disks, together with restarts, snapshots, the committed stream and other programs. */
+
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
@@ -56,7 +58,7 @@ async function untilWritable(node: RealNode, w: string): Promise<void> {
   await eventually('an append succeeds', async () => expect((await node.post(append)).status).toBeLessThan(300));
 }
 
-onSmallDisk(
+coveredBy('scenario/disk-remedy', onSmallDisk)(
   'with COMMITTED_STREAM, a restarted master trims for its full secondaries',
   onCluster({ env: { COMMITTED_STREAM: 'true' } }, async (cluster) => {
     const master = await start(
@@ -87,7 +89,7 @@ onSmallDisk(
   }),
 );
 
-onSmallDisk(
+coveredBy('scenario/disk-remedy', onSmallDisk)(
   'a member that returns with a full disk drops its entries before it takes a snapshot',
   onCluster({}, async (cluster) => {
     const { disk, env } = mount(cluster, 'secondary-2', 48, 4 * MIB);
@@ -106,7 +108,7 @@ onSmallDisk(
 // 703 entries fill a segment. A purge splits the rest of its segment into a file for every 4 MiB.
 for (const [where, bulks, before] of [
   ['near the end of the log', 8, 790],
-  ['near the start of a full segment', 15, 710],
+  ...beyondCiSample(['near the start of a full segment', 15, 710]),
 ] as const)
   onSmallDisk(
     `a disk without free inodes is named, and a purge ${where} works there`,
@@ -128,7 +130,7 @@ for (const [where, bulks, before] of [
     }),
   );
 
-onSmallDisk(
+coveredBy('scenario/disk-remedy', onSmallDisk)(
   'a trim frees a full master whose only live member needs a snapshot',
   onCluster({}, async (cluster) => {
     const { disk, env } = mount(cluster, 'master', 40, 4 * MIB);

@@ -1,7 +1,9 @@
 /** The procedures of docs/operations/recovery.md for an entry with few intact copies or none, on real nodes. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { flipEntry } from '#tests/support/real/flip-bits';
@@ -11,7 +13,8 @@ import { runRlog } from '#tests/support/run-rlog';
 
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const LONG = { withinMs: 45_000 };
-const SOLE = { secondaries: [] };
+/** A force listens for UNHEALTHY_AFTER_MS, and a sole node has nobody to hear. */
+const SOLE = { secondaries: [], env: { HEARTBEAT_INTERVAL_MS: '100' } };
 
 const rlog = (nodes: readonly RealNode[], ...args: string[]) =>
   runRlog([...args, '--url', nodes.map(({ url }) => url).join()], {});
@@ -106,7 +109,7 @@ it(
   }),
 );
 
-it(
+coveredBy('unit/services/master/core/election/force-damage')(
   'a force that would truncate the first configuration is refused, and names a trim and an import that help',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
@@ -134,7 +137,7 @@ it(
   }),
 );
 
-it(
+coveredBy('unit/shared/storage/disk/repair/holes.system')(
   'a force names the trim that it truncates, and the trimmed entries stay deleted after a restart',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
@@ -151,7 +154,7 @@ it(
   }),
 );
 
-it(
+coveredBy('unit/services/node/repairer')(
   'a plan offers no truncation for an entry that the disk reads again',
   onCluster(SOLE, async (cluster) => {
     await crashed(cluster, ['master']);
@@ -189,7 +192,7 @@ needing('POSIX signals')(
   }),
 );
 
-it(
+coveredBy('unit/packages/cli/commands/force.system')(
   'a force finds the last of three promotable nodes among the URLs of all',
   onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
     await cluster.start();
@@ -200,48 +203,52 @@ it(
   }),
 );
 
-describe.each([
-  ['fixed roles', {}],
-  ['promotable nodes', { PROMOTABLE: 'true' }],
-])('with %s', (_, env) => {
-  async function expectForced(cluster: RealCluster, holders: readonly string[], asked = cluster.nodes): Promise<void> {
-    expect(await rlog(asked, 'force', cluster.log, '--yes')).toMatchObject({
-      code: 0,
-      complaints: expect.stringContaining('gives up entries 251 to 400'),
-      out: expect.stringContaining('1 to 250'),
-    });
-    for (const id of holders) expect(seqsIn(await inspected(cluster, id))).toEqual(allBut(300));
-    expect(await rlog(cluster.nodes, 'append', 'after', '--w', 'all')).toMatchObject({ code: 0 });
-    await cluster.agreed(251);
-  }
+describe.each([...beyondCiSample(['fixed roles', {}]), ['promotable nodes', { PROMOTABLE: 'true' }]])(
+  'with %s',
+  (_, env) => {
+    async function expectForced(
+      cluster: RealCluster,
+      holders: readonly string[],
+      asked = cluster.nodes,
+    ): Promise<void> {
+      expect(await rlog(asked, 'force', cluster.log, '--yes')).toMatchObject({
+        code: 0,
+        complaints: expect.stringContaining('gives up entries 251 to 400'),
+        out: expect.stringContaining('1 to 250'),
+      });
+      for (const id of holders) expect(seqsIn(await inspected(cluster, id))).toEqual(allBut(300));
+      expect(await rlog(cluster.nodes, 'append', 'after', '--w', 'all')).toMatchObject({ code: 0 });
+      await cluster.agreed(251);
+    }
 
-  it(
-    'an entry that is damaged on every node leaves a master, and one force at any node makes the log writable',
-    onCluster({ env }, async (cluster) => {
-      await crashed(cluster);
-      for (const id of NODES) flipEntry(cluster.dataDirOf(id), 300);
-      const nodes = await Promise.all(NODES.map((id) => start(cluster, id)));
-      const isDegraded = async () => {
-        for (const node of nodes) expect(await node.health()).toMatchObject({ status: 'degraded', head: 400 });
-      };
-      await eventually('every node names the hole', isDegraded, LONG);
-      await expectForced(cluster, NODES, [cluster.node('secondary-1')]);
-    }),
-  );
+    it(
+      'an entry that is damaged on every node leaves a master, and one force at any node makes the log writable',
+      onCluster({ env }, async (cluster) => {
+        await crashed(cluster);
+        for (const id of NODES) flipEntry(cluster.dataDirOf(id), 300);
+        const nodes = await Promise.all(NODES.map((id) => start(cluster, id)));
+        const isDegraded = async () => {
+          for (const node of nodes) expect(await node.health()).toMatchObject({ status: 'degraded', head: 400 });
+        };
+        await eventually('every node names the hole', isDegraded, LONG);
+        await expectForced(cluster, NODES, [cluster.node('secondary-1')]);
+      }),
+    );
 
-  it(
-    'a force continues from the only surviving disk, which has a damaged entry',
-    onCluster({ env }, async (cluster) => {
-      await crashed(cluster);
-      for (const id of ['master', 'secondary-2']) rmSync(cluster.dataDirOf(id), { recursive: true });
-      flipEntry(cluster.dataDirOf('secondary-1'), 300);
-      await Promise.all(NODES.map((id) => start(cluster, id)));
-      await expectForced(cluster, ['secondary-1']);
-    }),
-  );
-});
+    it(
+      'a force continues from the only surviving disk, which has a damaged entry',
+      onCluster({ env }, async (cluster) => {
+        await crashed(cluster);
+        for (const id of ['master', 'secondary-2']) rmSync(cluster.dataDirOf(id), { recursive: true });
+        flipEntry(cluster.dataDirOf('secondary-1'), 300);
+        await Promise.all(NODES.map((id) => start(cluster, id)));
+        await expectForced(cluster, ['secondary-1']);
+      }),
+    );
+  },
+);
 
-it(
+coveredBy('scenario/borders')(
   'after three of five nodes are lost, a force uses the copy of a lagging survivor, and names the next commands',
   onCluster({ secondaries: ['s1', 's2', 's3', 's4'] }, async (cluster) => {
     await cluster.start();

@@ -3,9 +3,11 @@
  * a log that is under way, a majority is lost for good and given up. Each test ends with all logs
  * equal, nothing missing, nothing twice, and everything acknowledged where it was said to be.
  */
+
 import { rmSync } from 'node:fs';
 import { expectConverged } from '#tests/support/checks/converged';
 import { booksOf, Witnesses } from '#tests/support/checks/witnesses';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -81,7 +83,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/recovery')(
   'a node that the settings do not name joins an open log, gets all of it and becomes a voter',
   onCluster({ env: { OPEN_MEMBERSHIP: 'true' } }, async (cluster) => {
     const clients = await atWork(cluster);
@@ -142,7 +144,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/refusals')(
   'a master that lives on while its secondaries lose their stores says that only an operator can help, and goes on by that',
   onCluster({}, async (cluster) => {
     const clients = await atWork(cluster);
@@ -187,7 +189,7 @@ it(
   ),
 );
 
-it(
+coveredBy('scenario/trims')(
   'a member that the master has never heard blocks a trim, until it is removed',
   onCluster({}, async (cluster) => {
     await (await cluster.start()).post({ message: 'old', w: 'all' });

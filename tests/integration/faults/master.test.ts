@@ -8,6 +8,7 @@
 import { rmSync } from 'node:fs';
 import { expectConverged } from '#tests/support/checks/converged';
 import { booksOf, Witnesses } from '#tests/support/checks/witnesses';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { Clients, type WriteConcern } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -78,7 +79,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/recovery-times')(
   'a master that is killed under load and started again is ready soon after the vote that it needed',
   onCluster({}, async (cluster) => {
     const clients = await atWork(cluster);
@@ -132,7 +133,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/recovery')(
   'a master in memory mode gets from its secondaries what a majority held, after each of two crashes',
   onCluster({}, async (cluster) => {
     await Promise.all([
@@ -156,7 +157,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/recovery')(
   'a cluster that is in memory altogether bootstraps anew when all of it was restarted, and only then',
   onCluster({ env: { LOG_STORE: 'memory' } }, async (cluster) => {
     const before = new Witnesses('before');
@@ -175,7 +176,7 @@ it(
   }),
 );
 
-it(
+coveredBy('scenario/readmission')(
   'in-memory secondaries that have all restarted are voters again, without a force',
   onCluster({ env: { LOG_STORE: 'memory' } }, async (cluster) => {
     await cluster.start();

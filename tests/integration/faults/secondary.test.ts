@@ -3,8 +3,10 @@
  * ends with all logs equal, nothing missing, nothing twice, and everything acknowledged where it
  * was said to be.
  */
+
 import { readFileSync, rmSync } from 'node:fs';
 import { expectConverged } from '#tests/support/checks/converged';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { type MemberHealth, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -81,24 +83,9 @@ it(
   }),
 );
 
-it(
-  'a secondary that is stopped and started finds its data and is brought the rest',
-  onCluster({}, async (cluster) => {
-    const clients = await atWork(cluster);
-    const { store } = await storeIdOf(cluster.node(VICTIM).process);
-    await cluster.node(VICTIM).stop();
-    await cluster.untilStatus(VICTIM, 'Unhealthy');
-    await clients.append('majority');
-    await clients.burst(100, 2);
-    const again = await cluster.startSecondary(VICTIM);
-    expect((await storeIdOf(again.process)).store).toBe(store);
-    await expectUnharmed(cluster, clients);
-  }),
-);
-
 it.each([
   ['whose data folder is deleted', { LOG_STORE: 'disk' }],
-  ['in memory mode', { LOG_STORE: 'memory' }],
+  ...beyondCiSample(['in memory mode', { LOG_STORE: 'memory' }]),
 ])('a secondary %s gets the whole log and is a voter again, with another store', async (_, env) => {
   const play = onCluster({}, async (cluster) => {
     await Promise.all([

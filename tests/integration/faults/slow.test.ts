@@ -1,6 +1,8 @@
 /** Slow disks and narrow links slow a log of promotable nodes down, and depose only a master that is slower than the rest. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { type DiskPace, pacedBy, setPace } from '#tests/support/real/disk-pace';
@@ -49,8 +51,10 @@ function successorOf(cluster: RealCluster): Promise<RealNode> {
 }
 
 test.each([
-  ['15 MB on disks of 10 MB/s', { bytesPerMs: 10_000 }, 150, 100_000],
-  ['1 MB on disks of 0.5 MB/s', { bytesPerMs: 500 }, 1, 1_000_000],
+  ...beyondCiSample(
+    ['15 MB on disks of 10 MB/s', { bytesPerMs: 10_000 }, 150, 100_000],
+    ['1 MB on disks of 0.5 MB/s', { bytesPerMs: 500 }, 1, 1_000_000],
+  ),
   ['a small entry where each sync takes 1.5 s', { syncMs: 1_500 }, 1, 10],
 ])('%s is acknowledged without an election', (_, pace, count, bytes) =>
   onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
@@ -77,7 +81,7 @@ test(
   }),
 );
 
-test(
+coveredBy('scenario/host-loss')(
   'where each sync takes 1.5 s, a hung master is replaced without reopening a store',
   onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
     const master = await start(cluster);
@@ -112,27 +116,29 @@ describe('behind a proxy', () => {
     }),
   );
 
-  test.each(['master', 'secondary-1'])('at 5 Mbit/s, %s repairs 1 MB with one copy and no election', (id) =>
-    onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
-      const master = await start(cluster, { AMQP_URL: proxy.url });
-      await master.post({ message: `<1>${'x'.repeat(1_000_000)}`, w: 'all' });
-      // These push it out of the cache.
-      await append(master, 30, 100_000);
-      await eventually('the commit is saved', async () => {
-        expect(readFileSync(join(cluster.dataDirOf(id), 'promise.json'), 'utf8')).toMatch(/"commit":\d\d/);
-      });
-      proxy.slow({ bytesPerSecond: 625_000 });
-      const before = proxy.deliveredBytes;
-      flipEntry(cluster.dataDirOf(id), 1);
-      await cluster.node(id).get('/messages/1');
-      const isOver = async () => {
-        await append(master, 1, 10);
-        expect([linesOf(cluster, 'store.repaired').length, proxy.isBacklogged]).toEqual([1, false]);
-      };
-      await eventually('the entry is repaired and the links are idle', isOver, { withinMs: ANSWER_MS });
-      expect(linesOf(cluster, 'role.changing')).toEqual([]);
-      expect(proxy.deliveredBytes - before).toBeLessThan(1_900_000);
-    })(),
+  test.each(['secondary-1', ...beyondCiSample('master')])(
+    'at 5 Mbit/s, %s repairs 1 MB with one copy and no election',
+    (id) =>
+      onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
+        const master = await start(cluster, { AMQP_URL: proxy.url });
+        await master.post({ message: `<1>${'x'.repeat(1_000_000)}`, w: 'all' });
+        // These push it out of the cache.
+        await append(master, 30, 100_000);
+        await eventually('the commit is saved', async () => {
+          expect(readFileSync(join(cluster.dataDirOf(id), 'promise.json'), 'utf8')).toMatch(/"commit":\d\d/);
+        });
+        proxy.slow({ bytesPerSecond: 625_000 });
+        const before = proxy.deliveredBytes;
+        flipEntry(cluster.dataDirOf(id), 1);
+        await cluster.node(id).get('/messages/1');
+        const isOver = async () => {
+          await append(master, 1, 10);
+          expect([linesOf(cluster, 'store.repaired').length, proxy.isBacklogged]).toEqual([1, false]);
+        };
+        await eventually('the entry is repaired and the links are idle', isOver, { withinMs: ANSWER_MS });
+        expect(linesOf(cluster, 'role.changing')).toEqual([]);
+        expect(proxy.deliveredBytes - before).toBeLessThan(1_900_000);
+      })(),
   );
 
   test(

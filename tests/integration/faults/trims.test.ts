@@ -1,6 +1,8 @@
 /** A log that loses its beginning, on real disks: they are freed, and a node that ends before it begins anew. */
+
 import { readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 
@@ -56,7 +58,7 @@ test(
   }),
 );
 
-test(
+coveredBy('scenario/trims')(
   'a log is trimmed only while no node keeps it in memory: that one could not come back',
   onCluster({}, async (cluster) => {
     const [master] = await Promise.all([

@@ -2,9 +2,11 @@
  * The members are ahead of a master whose sync has not ended, and then that sync completes, fails or is cut
  * off.
  */
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
+import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { pacedBy, setPace } from '#tests/support/real/disk-pace';
@@ -111,7 +113,7 @@ async function losePower(cluster: RealCluster): Promise<void> {
 
 test('after a power loss, the master fetches what it had published', onCluster({}, losePower));
 
-test(
+coveredBy('scenario/one-sync')(
   'a kill of the master loses nothing that it had published',
   onCluster({}, async (cluster) => {
     const { master } = await startAhead(cluster);
@@ -122,7 +124,7 @@ test(
   }),
 );
 
-onSmallDisk(
+coveredBy('scenario/one-sync', onSmallDisk)(
   'a master whose sync has met a full disk says what it needs, and leads once space is freed',
   onCluster({}, async (cluster) => {
     const disk = SmallDisk.mount(`${cluster.dataDirOf('master')}-small`, 16 * 2 ** 20);

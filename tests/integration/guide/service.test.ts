@@ -1,10 +1,12 @@
 /**
  * The service of docs/guide.md in a deployment. tests/integration/package.test.ts follows the page itself.
  */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';
 import { RlogClient } from 'replicated-log';
+import { beyondCi, beyondCiSample } from '#tests/support/ci-sample';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
@@ -53,7 +55,7 @@ function hang(service, handler) {
   return { begun, release };
 }
 
-test(
+beyondCi()(
   'the service is not ready before its projection is rebuilt',
   onLog(async ({ log, start }) => {
     await pay(log, 1, 4_000);
@@ -78,7 +80,7 @@ test(
   }),
 );
 
-test(
+beyondCi()(
   'the service stays alive while a handler that needs 0.3 s for each entry works off a backlog',
   onLog(async ({ log, start }) => {
     await pay(log, 1, 1_000);
@@ -98,27 +100,29 @@ test(
   }),
 );
 
-test.each(['revenue', 'invoices'])('the liveness probe notices a hang in %s, also during an outage', (handler) =>
-  onLog(async ({ log, proxy, start }) => {
-    const service = await start();
-    await service.until('/readyz', /^200/);
-    const { begun, release } = hang(service, handler);
-    await pay(log, 1);
-    await begun;
-    await (handler === 'revenue' ? untilInvoice(log, 1) : service.until('/revenue', /"orders":1/));
-    service.advanceClock(LIMIT_MS);
-    expect(await service.get('/livez')).toBe('200 alive');
-    service.advanceClock(1);
-    expect(await service.get('/livez')).toBe('503 stuck');
-    proxy.partition();
-    await service.until('/readyz', /^503 UnreachableError/);
-    expect(await service.get('/livez')).toBe('503 stuck');
-    release();
-    await service.until('/livez', /^200 alive$/);
-  })(),
+test.each(['revenue', ...beyondCiSample('invoices')])(
+  'the liveness probe notices a hang in %s, also during an outage',
+  (handler) =>
+    onLog(async ({ log, proxy, start }) => {
+      const service = await start();
+      await service.until('/readyz', /^200/);
+      const { begun, release } = hang(service, handler);
+      await pay(log, 1);
+      await begun;
+      await (handler === 'revenue' ? untilInvoice(log, 1) : service.until('/revenue', /"orders":1/));
+      service.advanceClock(LIMIT_MS);
+      expect(await service.get('/livez')).toBe('200 alive');
+      service.advanceClock(1);
+      expect(await service.get('/livez')).toBe('503 stuck');
+      proxy.partition();
+      await service.until('/readyz', /^503 UnreachableError/);
+      expect(await service.get('/livez')).toBe('503 stuck');
+      release();
+      await service.until('/livez', /^200 alive$/);
+    })(),
 );
 
-test(
+beyondCi()(
   'an active instance and a standby stay alive while the log is quiet or away, and then go on',
   onLog(async ({ log, proxy, start }) => {
     const services = [await start(), await start()];

@@ -1,5 +1,7 @@
 /** The read model of examples/orders through an erasure, and at an invalid event. */
+
 import { RlogClient } from 'replicated-log';
+import { beyondCi } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { eraseStream, rlog } from '#tests/support/real/erasure';
@@ -55,7 +57,7 @@ testWithPostgres(
   }),
 );
 
-testWithPostgres(
+beyondCi(testWithPostgres)(
   'the projection exits at an event of another shape or type, until its seq is listed',
   onCluster({ secondaries: [] }, async (cluster) => {
     const { log, start, untilRows, add } = await prepare(cluster);

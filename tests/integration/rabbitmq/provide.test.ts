@@ -16,6 +16,7 @@ import { IMAGE } from '#launcher/broker/docker';
 import { OwnBroker } from '#launcher/broker/own-broker';
 import { findServer, tryPrivateNode } from '#launcher/broker/private-node';
 import { type ProvideOptions, provideBroker } from '#launcher/broker/provide';
+import { beyondCi, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { imitateHomebrew } from '#tests/support/homebrew';
 import { awaitGone, descendants, observe } from '#tests/support/real/processes';
@@ -153,7 +154,7 @@ const hasDocker =
   process.env.REQUIRE_DOCKER === '1' ||
   spawnSync('docker', ['image', 'inspect', IMAGE], { timeout: 15_000 }).status === 0;
 
-(hasDocker ? describe : describe.skip)('a container for a test', () => {
+beyondCi(hasDocker ? describe : describe.skip)('a container for a test', () => {
   it(STORY, async () => {
     await live(await startNode({ ways: ['container'] }));
     const listing = ['--all', '--filter', 'label=replicated-log', '--filter', 'name=provide-test', '--quiet'];
@@ -166,7 +167,7 @@ story('a private node for a test', () => {
     await live(await startNode());
   });
 
-  it('starts from the layout of Homebrew', async () => {
+  beyondCi()('starts from the layout of Homebrew', async () => {
     const prefix = mkdtempSync(join(tmpdir(), 'homebrew-'));
     const { sbin, epmd } = imitateHomebrew(prefix, server);
     const found = findServer({ PATH: sbin });
@@ -182,26 +183,29 @@ story('a private node for a test', () => {
 });
 
 story('interruption and failure', () => {
-  it('starts after a first start that was interrupted while it created its tables, and then keeps its data', async () => {
-    const dataDir = join(temporary, 'interrupted');
-    const abort = new AbortController();
-    const interrupted = expect(startNode({ dataDir, signal: abort.signal })).rejects.toThrow();
-    const files = () => readdirSync(join(dataDir, 'mnesia'), { recursive: true }).join();
-    await eventually('it creates its tables', () => expect(files()).toMatch(/schema\.DAT|coordination/));
-    abort.abort();
-    await interrupted;
-    const lines = [];
-    for (const published of ['m', undefined]) {
-      const broker = await startNode({ dataDir, log: (line) => lines.push(line) });
-      try {
-        await look(broker.amqpUrl, published);
-        await expectKept(broker.amqpUrl);
-      } finally {
-        await broker.stop();
+  beyondCi()(
+    'starts after a first start that was interrupted while it created its tables, and then keeps its data',
+    async () => {
+      const dataDir = join(temporary, 'interrupted');
+      const abort = new AbortController();
+      const interrupted = expect(startNode({ dataDir, signal: abort.signal })).rejects.toThrow();
+      const files = () => readdirSync(join(dataDir, 'mnesia'), { recursive: true }).join();
+      await eventually('it creates its tables', () => expect(files()).toMatch(/schema\.DAT|coordination/));
+      abort.abort();
+      await interrupted;
+      const lines = [];
+      for (const published of ['m', undefined]) {
+        const broker = await startNode({ dataDir, log: (line) => lines.push(line) });
+        try {
+          await look(broker.amqpUrl, published);
+          await expectKept(broker.amqpUrl);
+        } finally {
+          await broker.stop();
+        }
       }
-    }
-    expect(lines.filter((line) => line.includes('was interrupted'))).toHaveLength(1);
-  });
+      expect(lines.filter((line) => line.includes('was interrupted'))).toHaveLength(1);
+    },
+  );
 
   it('stops what it has started when aborted while the node boots', async () => {
     const abort = new AbortController();
@@ -219,33 +223,36 @@ story('interruption and failure', () => {
     expect(temporaryBrokers()).toEqual([]);
   });
 
-  it('shares its folder with nobody, tells of each death that it has not ordered, and can start again', async () => {
-    const dataDir = mkdtempSync(join(tmpdir(), 'provide-test-'));
-    const deaths: string[] = [];
-    const broker = await startNode({ dataDir, onDied: (how) => deaths.push(how) });
-    try {
-      await expect(startNode({ dataDir })).rejects.toMatchObject({
-        code: 'start-failed',
-        message: expect.stringContaining(`in use by process ${pidsOf(dataDir).leash}`),
-      });
-      await expect(look(broker.amqpUrl, 'm')).resolves.toBe('m');
+  beyondCi()(
+    'shares its folder with nobody, tells of each death that it has not ordered, and can start again',
+    async () => {
+      const dataDir = mkdtempSync(join(tmpdir(), 'provide-test-'));
+      const deaths: string[] = [];
+      const broker = await startNode({ dataDir, onDied: (how) => deaths.push(how) });
+      try {
+        await expect(startNode({ dataDir })).rejects.toMatchObject({
+          code: 'start-failed',
+          message: expect.stringContaining(`in use by process ${pidsOf(dataDir).leash}`),
+        });
+        await expect(look(broker.amqpUrl, 'm')).resolves.toBe('m');
 
-      process.kill(pidsOf(dataDir).server, 'SIGKILL');
-      await eventually('the death of the server is told', () => expect(deaths).toEqual(['exit code 137']));
-      await broker.start();
+        process.kill(pidsOf(dataDir).server, 'SIGKILL');
+        await eventually('the death of the server is told', () => expect(deaths).toEqual(['exit code 137']));
+        await broker.start();
 
-      // A server whose leash was killed is stopped before the next one gets its files.
-      const { leash, server: left } = pidsOf(dataDir);
-      process.kill(leash, 'SIGKILL');
-      await eventually('the death of the leash is told', () => expect(deaths).toEqual(['exit code 137', 'SIGKILL']));
-      expect(observe(left)).toBeDefined();
-      await broker.start();
-      expect(observe(left)).toBeUndefined();
-    } finally {
-      await broker.stop();
-      rmSync(dataDir, { recursive: true });
-    }
-  });
+        // A server whose leash was killed is stopped before the next one gets its files.
+        const { leash, server: left } = pidsOf(dataDir);
+        process.kill(leash, 'SIGKILL');
+        await eventually('the death of the leash is told', () => expect(deaths).toEqual(['exit code 137', 'SIGKILL']));
+        expect(observe(left)).toBeDefined();
+        await broker.start();
+        expect(observe(left)).toBeUndefined();
+      } finally {
+        await broker.stop();
+        rmSync(dataDir, { recursive: true });
+      }
+    },
+  );
 
   it('shows the end of the log of a node that does not start, and leaves nothing of it', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'provide-test-'));
@@ -263,7 +270,7 @@ story('interruption and failure', () => {
   });
 });
 
-story('the process that has asked for a broker', () => {
+coveredBy('integration/launcher', story)('the process that has asked for a broker', () => {
   let dataDir: string;
   let owner: ChildProcess | undefined;
 

@@ -1,4 +1,5 @@
 /** The tour of tour.mjs in other runtimes, and in programs that trace, fake, patch or minify. */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import { startLog, type TestLog } from 'replicated-log/testing';
+import { beyondCi, beyondCiSample } from '#tests/support/ci-sample';
 import { behindLosingGateway } from '#tests/support/http/losing-gateway';
 import { brokerUrl } from '#tests/support/real/cluster';
 
@@ -67,7 +69,7 @@ test.each([
   expect(await runIn(surroundings)).toEqual([SEEN, { transports: [transport] }]);
 });
 
-testInstalled.each([
+beyondCi(testInstalled).each([
   ['traced', 'node:http'],
   ['traced patched-fetch', 'undici'],
 ])('%s, the requests of %s have OpenTelemetry spans', async (surroundings, transport) => {
@@ -77,13 +79,17 @@ testInstalled.each([
 
 testInstalled.each([
   ['Bun', '@oven/bun-linux-x64/bin/bun', ['--no-install']],
-  ['Deno', '@deno/linux-x64-glibc/deno', ['run', '--no-lock', '--allow-net', '--allow-read', '--allow-env']],
+  ...beyondCiSample([
+    'Deno',
+    '@deno/linux-x64-glibc/deno',
+    ['run', '--no-lock', '--allow-net', '--allow-read', '--allow-env'],
+  ]),
 ])('the tour and hedged requests run on %s', async (_, program, flags) => {
   expect(await run(installed(program), [...flags, TOUR])).toEqual([SEEN]);
   expect(await runHedged(installed(program), flags)).toEqual([{ version: 1 }]);
 });
 
-test('the tour runs bundled and minified', async () => {
+beyondCi()('the tour runs bundled and minified', async () => {
   const outfile = join(folder, 'minified.mjs');
   const options = { bundle: true, minify: true, platform: 'node', format: 'esm', tsconfigRaw: {} } as const;
   buildSync({ entryPoints: [TOUR], outfile, ...options });
