@@ -127,8 +127,18 @@ export class Description {
   }
 
   private parserFrom(schema: Schema): z.ZodType {
-    const whole = JSON.stringify({ ...schema, $defs: this.document.components.schemas });
+    const whole = JSON.stringify({ ...schema, $defs: this.componentsIn(schema) });
     return z.fromJSONSchema(JSON.parse(whole.replaceAll('#/components/schemas/', '#/$defs/'), closed));
+  }
+
+  /** Collects the components that a schema refers to. Converting all of them for each schema is slow. */
+  private componentsIn(schema: unknown, found: Record<string, unknown> = {}): Record<string, unknown> {
+    for (const [, name] of JSON.stringify(schema).matchAll(/"#\/components\/schemas\/([^"]+)"/g)) {
+      if (name in found) continue;
+      found[name] = this.document.components.schemas[name];
+      this.componentsIn(found[name], found);
+    }
+    return found;
   }
 }
 

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net';
 import type Koa from 'koa';
 import pino, { type Logger } from 'pino';
 import { HttpServer } from '#http/server';
-import { type Description, descriptionOf } from './description';
+import { descriptionOf } from './description';
 
 export interface HttpResponse {
   readonly status: number;
@@ -39,7 +39,7 @@ export class HttpService {
     readonly server: HttpServer,
     readonly port: number,
     readonly url: string,
-    private readonly description: Description | null,
+    private readonly app: Koa,
   ) {}
 
   static async start(
@@ -50,7 +50,7 @@ export class HttpService {
     const server = new HttpServer(logger, connectionsMax);
     const app = createApp(server);
     const { port, url } = await server.listen(app, { host: '127.0.0.1', port: 0 });
-    return new HttpService(server, port, url, descriptionOf(app));
+    return new HttpService(server, port, url, app);
   }
 
   async stop(): Promise<void> {
@@ -60,7 +60,7 @@ export class HttpService {
   /** Sends one request on a connection of its own. */
   async ask(asked: Asked): Promise<HttpResponse> {
     const answer = await this.exchange(asked);
-    this.description?.check(asked, answer);
+    descriptionOf(this.app)?.check(asked, answer);
     return answer;
   }
 
