@@ -13,7 +13,7 @@ const WITHIN_MS = 30_000;
  * Between two looks: most conditions hold within milliseconds. Who has waited for long looks less
  * often, since looks at three nodes take processor time from the very nodes that are waited for.
  */
-const BETWEEN_LOOKS_MS = { first: 15, longest: 200 };
+const BETWEEN_LOOKS_MS = { first: 30, longest: 300 };
 /** Part of the wait so far. */
 const LOOK_AFTER_SHARE = 0.2;
 
