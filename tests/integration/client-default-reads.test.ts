@@ -326,7 +326,18 @@ describe('updates, consumers and the Emmett store', () => {
         await call(log);
         counts[name] = count;
       }
-      expect(counts).toEqual({});
+      expect(counts).toEqual({
+        update: 0,
+        'an update of two streams': 0,
+        'an update without output': 1,
+        "a view's update": 0,
+        'a refused claim': 1,
+        'a consumer': 7,
+        'a subscription to a part of a unit': 2,
+        'a subscription by prefix': 1,
+        "Emmett's append": 0,
+        "Emmett's read": 1,
+      });
     }),
   );
 });

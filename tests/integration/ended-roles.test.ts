@@ -1,4 +1,5 @@
 /** A promotable node keeps nothing of the roles that it has left. The node under test runs in this process. */
+import { beyondCiSample } from '#tests/support/ci-sample';
 import pino from 'pino';
 import { MASTER } from '#master/role';
 import { readPromotableSettings } from '#promotable/config';
@@ -53,7 +54,7 @@ function transfer(from, to) {
 }
 
 test.each([
-  ['has a connection of its own', '2'],
+...beyondCiSample(['has a connection of its own', '2']),
   ['uses the session of the control connection, and passes it on', '1'],
 ])('ended roles are collected if each role %s', (_, AMQP_CONNECTIONS) => {
   const env = { PROMOTABLE: 'true', AMQP_CONNECTIONS };

@@ -2,7 +2,7 @@
 
 import { connect } from 'amqplib';
 import { RlogClient } from '#client/client';
-import { beyondCiSample } from '#tests/support/ci-sample';
+import { beyondCi, beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, RealCluster } from '#tests/support/real/cluster';
 import { restoreLog, rlog, startRestored } from '#tests/support/real/erasure';
@@ -287,7 +287,7 @@ it('outlasts an outage of the log beyond its retries, and exits if another log r
   await renewed.has(await fill('outage', 2));
 });
 
-testWithPrivateNode('outlasts an alarm and a restart of its broker, and names an entry above its limit', async () => {
+beyondCi(testWithPrivateNode)('outlasts an alarm and a restart of its broker, and names an entry above its limit', async () => {
   const broker = await PrivateNode.launch();
   ends.push(() => broker.stop());
   const { url } = broker;

@@ -15,7 +15,7 @@ function report(what: string): void {
 /** Returns further cases of a test, such as seeds or variants, of which CI runs a sample. */
 export function beyondCiSample<Case>(...cases: readonly Case[]): readonly Case[] {
   if (!IS_CI_TIER) return cases;
-  report(cases.map((each) => (Array.isArray(each) ? each[0] : each)).join(', '));
+  report(cases.map((each) => (typeof each === 'object' ? Object.values(each)[0] : each)).join(', '));
   return [];
 }
 
@@ -29,7 +29,7 @@ export function beyondCi(declare = test) {
 
 /**
  * Returns `declare` for a test on real processes, where another test of CI fails for the same fault.
- * @param cheaper that test's file below tests/, without `.test.ts`
+ * @param cheaper that test's file below tests/, without its suffix, such as `scenario/borders`
  */
 export function coveredBy(cheaper: string, declare = test) {
   if (cheaper.endsWith('.release') || !existsSync(join(__dirname, '..', `${cheaper}.test.ts`)))

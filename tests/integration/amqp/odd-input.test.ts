@@ -151,7 +151,7 @@ describe.each([TEST_QUEUE_TYPE, ...beyondCiSample(TEST_QUEUE_TYPE === 'classic' 
     it(
       'the stream carries every id in the body, and ordinary ids as message_id too',
       story(async () => {
-        const ordinary = ['a', UUID, 'urn:uuid:short', `${FALSE_UUID}x`, 'é😀 "\\', 'x'.repeat(128)];
+        const ordinary = ['i', UUID, 'urn:uuid:short', `${FALSE_UUID}x`, 'é😀 "\\', 'x'.repeat(128)];
         const odd = [...FALSE_UUIDS, 'é'.repeat(128)];
         for (const id of [...odd, ...ordinary]) await cluster.master.post({ id, message: 'text', w: 1 });
         const messages = await readStream(cluster.topology.committedStream, odd.length + ordinary.length);

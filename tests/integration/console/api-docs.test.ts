@@ -1,4 +1,5 @@
 /** The page /docs in a browser, at real nodes that need a token and are published below a path. */
+import { beyondCi } from '#tests/support/ci-sample';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -73,7 +74,7 @@ async function onPage(url: string, use: (page: Page) => Promise<void>): Promise<
   }
 }
 
-testInBrowser(
+beyondCi(testInBrowser)(
   'one appends, reads and tails from the page of the master',
   onCluster({ secondaries: [] }, async (cluster) => {
     const master = await cluster.start();
@@ -116,7 +117,7 @@ testInBrowser(
   }),
 );
 
-testInBrowser(
+beyondCi(testInBrowser)(
   'with a limited grant, the page of a secondary appends the two events of the NDJSON example',
   onCluster({ secondaries: ['secondary-1'], env: { GRANTS_FILE, API_TOKEN: 'operator' } }, async (cluster) => {
     const grants = { greeter: { tokens: [TOKEN], append: ['greetings'] } };

@@ -9,7 +9,7 @@ import type { Call, FromWorker } from '#console/lab/play/calls';
 import { serveConsole } from '#launcher/lab';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
-import { beyondCiSample } from '#tests/support/ci-sample';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { ROOT } from '#tools/build';
 
@@ -171,7 +171,7 @@ testInBrowser('by keyboard, Next follows the choice of a scene, and Continue fol
 
 testInBrowser('at 1280 × 720, every lane of every step of Figure 8 is in the window', async () => {
   const { page } = await visit('#lab?scene=figure-8');
-  for (const without of ['', '&without=commit'])
+  for (const without of ['&without=commit', ...beyondCiSample('')])
     for (let step = 1; step <= 10; step += 1) {
       await page.evaluate((hash) => location.assign(hash), `#lab?scene=figure-8&step=${step}${without}`);
       await page.getByText(`Step ${step} of 10`).waitFor();
@@ -225,7 +225,7 @@ testInBrowser('a frozen node has one colour in the diagram, its lane and its car
 
 testInBrowser.each([
   ['gap&step=5&without=order', 1.4, { seq: 3, row: 1, text: 'Msg4' }],
-  ['figure-8&step=9&without=commit', 1.2, { seq: 1, row: 4, text: 'New' }],
+...beyondCiSample(['figure-8&step=9&without=commit', 1.2, { seq: 1, row: 4, text: 'New' }]),
 ])('on a projector, scene %s is %d times as large and fits the screen', async (scene, factor, { seq, row, text }) => {
   const { page } = await visit(`#lab?scene=${scene}`);
   await page.getByText(/^Step \d+ of \d+$/).waitFor();
@@ -249,7 +249,7 @@ testInBrowser.each([
   expect(await page.locator('.inspector-place b').textContent()).toBe(`#${seq}`);
 });
 
-testInBrowser('what is cut by mouse and appended can be recorded, and a link repeats it', async () => {
+coveredBy('integration/console/lab-file', testInBrowser)('what is cut by mouse and appended can be recorded, and a link repeats it', async () => {
   const { page, complaints } = await visit('#lab?nodes=3&leaders=master&seed=5');
   await page.getByText('Accepts appends').waitFor();
   await page.getByRole('button', { name: 'Record' }).click();

@@ -251,7 +251,7 @@ const FOLLOWERS: Record<
     ),
   );
 
-  test(
+  coveredBy('unit/services/secondary/lag-watch')(
     'a subscription is disconnected at a secondary with a full disk, but not at one that receives its entries late',
     onShared(
       () => cluster,

@@ -4,7 +4,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
-import { coveredBy } from '#tests/support/ci-sample';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
@@ -105,7 +105,7 @@ coveredBy('unit/services/master/requests/inherited-timestamp').each(['failover',
 
 it.each([
   ['a restore', []],
-  ['an erasure of all entries', ['--erase-stream', 'orders']],
+...beyondCiSample(['an erasure of all entries', ['--erase-stream', 'orders']]),
 ])('no entry is missed after %s on a machine whose clock is behind', (_, options) =>
   onCluster(ALONE, async (cluster) => {
     const master = await cluster.start();

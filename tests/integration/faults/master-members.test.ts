@@ -106,7 +106,7 @@ coveredBy('scenario/recovery')(
   }),
 );
 
-it(
+coveredBy('scenario/recovery')(
   'after a majority of the stores is lost for good the log goes on when an operator says so, and says that it was forced',
   onCluster({}, async (cluster) => {
     const clients = await atWork(cluster);

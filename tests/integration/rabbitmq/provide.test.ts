@@ -162,12 +162,12 @@ beyondCi(hasDocker ? describe : describe.skip)('a container for a test', () => {
   });
 });
 
-story('a private node for a test', () => {
+coveredBy('integration/launcher', story)('a private node for a test', () => {
   it(STORY, async () => {
     await live(await startNode());
   });
 
-  beyondCi()('starts from the layout of Homebrew', async () => {
+  it('starts from the layout of Homebrew', async () => {
     const prefix = mkdtempSync(join(tmpdir(), 'homebrew-'));
     const { sbin, epmd } = imitateHomebrew(prefix, server);
     const found = findServer({ PATH: sbin });

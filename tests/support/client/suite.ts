@@ -1,6 +1,6 @@
 /**
  * The client's suite runs twice: `unit/packages/client/suite.system.test.ts` uses a master in the test's own
- * process, and `integration/client-streams.test.ts` uses a cluster.
+ * process, and `integration/client-streams.release.test.ts` uses a cluster.
  */
 
 import { withoutFailoverPolicy } from '../without-failover';
