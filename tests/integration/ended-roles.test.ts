@@ -1,11 +1,12 @@
 /** A promotable node keeps nothing of the roles that it has left. The node under test runs in this process. */
-import { beyondCiSample } from '#tests/support/ci-sample';
+
 import pino from 'pino';
 import { MASTER } from '#master/role';
 import { readPromotableSettings } from '#promotable/config';
 import { PromotableNode } from '#promotable/node';
 import { SECONDARY } from '#secondary/role';
 import { replace } from '#simulator/planting';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { untilCollected } from '#tests/support/garbage';
 import { HttpNode } from '#tests/support/http/http-node';
@@ -54,7 +55,7 @@ function transfer(from, to) {
 }
 
 test.each([
-...beyondCiSample(['has a connection of its own', '2']),
+  ...beyondCiSample(['has a connection of its own', '2']),
   ['uses the session of the control connection, and passes it on', '1'],
 ])('ended roles are collected if each role %s', (_, AMQP_CONNECTIONS) => {
   const env = { PROMOTABLE: 'true', AMQP_CONNECTIONS };

@@ -8,7 +8,7 @@ import type { Entry } from '#protocol/entry';
 import { entryOf } from '#protocol/record';
 import { loadStore } from '#tests/contract/releases/ballast';
 import { RECORDED, RECORDED_VERSIONS, storedRecords } from '#tests/contract/releases/recording';
-import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
@@ -112,7 +112,7 @@ test('the store of 0.1.0 comes up', () =>
     await expectWhole(cluster, { kept, trimmed: [] });
   }));
 
-coveredBy('scenario/log-format').each([RECORDINGS[0], RECORDINGS[1], RECORDINGS[4]])(
+test.each([RECORDINGS[1], ...beyondCiSample(RECORDINGS[0], RECORDINGS[4])])(
   '$files of format 2 comes up after a kill before any sync of its first start',
   (recording) =>
     onOwnVhost(async (cluster) => {

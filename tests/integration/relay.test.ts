@@ -287,29 +287,32 @@ it('outlasts an outage of the log beyond its retries, and exits if another log r
   await renewed.has(await fill('outage', 2));
 });
 
-beyondCi(testWithPrivateNode)('outlasts an alarm and a restart of its broker, and names an entry above its limit', async () => {
-  const broker = await PrivateNode.launch();
-  ends.push(() => broker.stop());
-  const { url } = broker;
-  const lasting = { url, exchange: { autoDelete: false } };
-  const queue = await bind('own', lasting);
-  await queue.listen();
-  const relay = startRelay('own', { url, more: await fromNow() });
-  await broker.ctl('set_vm_memory_high_watermark', '0.00001');
-  const seqs = await fill('own', 3);
-  await says(relay, 'blocks publishers');
-  await broker.ctl('set_vm_memory_high_watermark', '0.4');
-  await queue.has(seqs);
+beyondCi(testWithPrivateNode)(
+  'outlasts an alarm and a restart of its broker, and names an entry above its limit',
+  async () => {
+    const broker = await PrivateNode.launch();
+    ends.push(() => broker.stop());
+    const { url } = broker;
+    const lasting = { url, exchange: { autoDelete: false } };
+    const queue = await bind('own', lasting);
+    await queue.listen();
+    const relay = startRelay('own', { url, more: await fromNow() });
+    await broker.ctl('set_vm_memory_high_watermark', '0.00001');
+    const seqs = await fill('own', 3);
+    await says(relay, 'blocks publishers');
+    await broker.ctl('set_vm_memory_high_watermark', '0.4');
+    await queue.has(seqs);
 
-  const limit = 'application:set_env(rabbit, max_message_size, 4096), persistent_term:put(max_message_size, 4096)';
-  await broker.ctl(
-    'eval',
-    `rabbit:stop(), rabbit:start(), ${limit}, rabbit_networking:close_all_connections("limit").`,
-  );
-  const after = await bind('own', lasting);
-  await after.listen();
-  const [seq] = await fill('own', 1);
-  await eventually('it publishes again', () => expect(seqsOf(after.messages)).toContain(seq));
-  const large = await log.append('x'.repeat(5_000), { stream: 'own-1', w: 'all' });
-  expect(await failure(relay)).toMatch(new RegExp(`entry ${large.seq} exceeds.* 4096 .*--from ${large.seq + 1}`));
-});
+    const limit = 'application:set_env(rabbit, max_message_size, 4096), persistent_term:put(max_message_size, 4096)';
+    await broker.ctl(
+      'eval',
+      `rabbit:stop(), rabbit:start(), ${limit}, rabbit_networking:close_all_connections("limit").`,
+    );
+    const after = await bind('own', lasting);
+    await after.listen();
+    const [seq] = await fill('own', 1);
+    await eventually('it publishes again', () => expect(seqsOf(after.messages)).toContain(seq));
+    const large = await log.append('x'.repeat(5_000), { stream: 'own-1', w: 'all' });
+    expect(await failure(relay)).toMatch(new RegExp(`entry ${large.seq} exceeds.* 4096 .*--from ${large.seq + 1}`));
+  },
+);

@@ -1,4 +1,8 @@
-/** Follows docs/tutorial.md in order on one log, and compares the results with those that it prints. */
+/**
+ * Follows docs/tutorial.md in order on one log, and compares the results with those that it prints.
+ *
+ * In CI, demo.test.ts and the walk-throughs play the same steps.
+ */
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withQuietTerminals } from '#tests/support/quiet-terminals';

@@ -1,10 +1,11 @@
 /** The page /docs in a browser, at real nodes that need a token and are published below a path. */
-import { beyondCi } from '#tests/support/ci-sample';
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
+import { beyondCi } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { makePlace, removePlace } from '#tests/support/real/npm-start';

@@ -1,6 +1,8 @@
 /**
  * A page that stays open shows what a freshly loaded one shows, and agrees with `/health`. A page of every
  * node of `npm start` stays open through a seeded sequence of changes, and is checked after each.
+ *
+ * In CI, tests/unit/packages/console/live/cluster-view.test.ts checks that a view remembers nothing.
  */
 
 import { renameSync, rmSync, writeFileSync } from 'node:fs';

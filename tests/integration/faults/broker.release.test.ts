@@ -8,6 +8,8 @@
  *
  * The broker is down for 20 s and late by 10 s, where an operator would say a minute: every backoff
  * has reached its longest by then.
+ *
+ * In CI, tests/acceptance/compose.test.ts kills, restarts and wipes the broker.
  */
 import { rmSync } from 'node:fs';
 import type { OwnBroker } from '#launcher/broker/own-broker';

@@ -103,23 +103,22 @@ coveredBy('unit/services/master/requests/inherited-timestamp').each(['failover',
     })(),
 );
 
-it.each([
-  ['a restore', []],
-...beyondCiSample(['an erasure of all entries', ['--erase-stream', 'orders']]),
-])('no entry is missed after %s on a machine whose clock is behind', (_, options) =>
-  onCluster(ALONE, async (cluster) => {
-    const master = await cluster.start();
-    await expectNoneMissed(cluster, async () => {
-      await rlog(cluster, 'backup', BACKUP);
-      await master.kill();
-      const folder = cluster.dataDirOf('master');
-      rmSync(folder, { recursive: true });
-      await cluster.loseBrokerData();
-      const { log } = JSON.parse(await rlog(cluster, 'restore', BACKUP, '--data', folder, '--json', ...options));
-      shiftClocks(-50 * MINUTE_MS);
-      await cluster.ready(await cluster.startMaster({ LOG_ID: log }));
-    });
-  })(),
+it.each([['a restore', []], ...beyondCiSample(['an erasure of all entries', ['--erase-stream', 'orders']])])(
+  'no entry is missed after %s on a machine whose clock is behind',
+  (_, options) =>
+    onCluster(ALONE, async (cluster) => {
+      const master = await cluster.start();
+      await expectNoneMissed(cluster, async () => {
+        await rlog(cluster, 'backup', BACKUP);
+        await master.kill();
+        const folder = cluster.dataDirOf('master');
+        rmSync(folder, { recursive: true });
+        await cluster.loseBrokerData();
+        const { log } = JSON.parse(await rlog(cluster, 'restore', BACKUP, '--data', folder, '--json', ...options));
+        shiftClocks(-50 * MINUTE_MS);
+        await cluster.ready(await cluster.startMaster({ LOG_ID: log }));
+      });
+    })(),
 );
 
 coveredBy('unit/services/master/requests/inherited-timestamp')(

@@ -1,4 +1,9 @@
-/** Clients that outlive the outage of an erasure, which changes the epochs in their receipts. */
+/**
+ * Clients that outlive the outage of an erasure, which changes the epochs in their receipts.
+ *
+ * In CI, tests/unit/shared/storage/backup/lineage.system.test.ts checks receipts and tokens over chains of
+ * restores.
+ */
 import { RlogClient } from '#client/client';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';

@@ -58,7 +58,7 @@ async function untilWritable(node: RealNode, w: string): Promise<void> {
   await eventually('an append succeeds', async () => expect((await node.post(append)).status).toBeLessThan(300));
 }
 
-coveredBy('scenario/disk-remedy', onSmallDisk)(
+onSmallDisk(
   'with COMMITTED_STREAM, a restarted master trims for its full secondaries',
   onCluster({ env: { COMMITTED_STREAM: 'true' } }, async (cluster) => {
     const master = await start(
@@ -130,7 +130,7 @@ for (const [where, bulks, before] of [
     }),
   );
 
-coveredBy('scenario/disk-remedy', onSmallDisk)(
+coveredBy('unit/shared/storage/disk/snapshots/snapshot.system', onSmallDisk)(
   'a trim frees a full master whose only live member needs a snapshot',
   onCluster({}, async (cluster) => {
     const { disk, env } = mount(cluster, 'master', 40, 4 * MIB);

@@ -1,8 +1,9 @@
 /** A sole, trimmed node that starts while its disk gives read errors, and the steps that its messages advise. */
-import { beyondCiSample } from '#tests/support/ci-sample';
+
 import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { all, messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
@@ -47,7 +48,7 @@ async function refusedStart(cluster, errors) {
 
 test.each([
   ['every read fails', /./, 'store.json'],
-...beyondCiSample(['only store.json can be read', /^(?!store\.json$)/, 'promise.json']),
+  ...beyondCiSample(['only store.json can be read', /^(?!store\.json$)/, 'promise.json']),
 ])('a start at which %s changes nothing, and the next one has the whole log', (_, pattern, blamed) =>
   onCluster(SOLE, async (cluster) => {
     const folder = await trimmedLog(cluster);
@@ -62,7 +63,7 @@ test.each([
 
 test.each([
   ['store.json', /^(store|promise)\.json$/],
-...beyondCiSample(['the sync marker', /^(synced|promise\.json)$/]),
+  ...beyondCiSample(['the sync marker', /^(synced|promise\.json)$/]),
 ])('if the errors in promise.json and %s last, the steps in the message bring the log back', (_, pattern) =>
   onCluster(SOLE, async (cluster) => {
     const folder = await trimmedLog(cluster);

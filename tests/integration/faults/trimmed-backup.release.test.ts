@@ -1,4 +1,9 @@
-/** A log that has lost its beginning on every disk is backed up, lost, and brought back. */
+/**
+ * A log that has lost its beginning on every disk is backed up, lost, and brought back.
+ *
+ * In CI, tests/unit/shared/storage/backup/trimmed.system.test.ts restores such a log, and
+ * trimmed-bookkeeping.test.ts starts nodes on one.
+ */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
