@@ -13,6 +13,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Layer } from '@koa/router';
 import Koa, { type Context, type Middleware, type Next } from 'koa';
@@ -99,7 +100,12 @@ const LISTENERS_MAX = 32;
 export function createHttpApp(options: HttpAppOptions): Koa {
   const app = new Koa();
   const { logger, router, http } = options;
-  app.on('error', (error: unknown, ctx?: Context) => logStreamError(logger, error, ctx));
+  app.on('error', (error: unknown, ctx?: Context) => {
+    logStreamError(logger, error, ctx);
+    // If a streamed body fails before its first byte, Koa would answer with a bare 500, which is no problem
+    // document and which no client retries.
+    if (ctx?.body instanceof Readable) ctx.res.destroy();
+  });
   app.on(READER_CUT_OFF, (ctx: Context, cause: CutOffCause) => logCutOff(logger, ctx, cause));
   const refusals = http?.grants && new RefusalLog(logger, GrantGuard.of(http.grants));
   if (refusals) app.on(PROBLEM_EVENT, (ctx: Context, problem: Problem) => refusals.record(ctx, problem));

@@ -112,8 +112,8 @@ function bytesOf(response: IncomingMessage): Promise<Buffer> {
 }
 
 /**
- * Sends the other node's response to the client. If a streamed response fails, Koa destroys the connection,
- * so that the response does not look complete.
+ * Sends the other node's response to the client. If a streamed response fails, the app destroys the
+ * connection, so that the response does not look complete.
  * @param proxiedLinkOf rewrites a link of the other node for the client, or returns null if the client cannot
  * follow it
  */

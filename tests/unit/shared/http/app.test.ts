@@ -26,6 +26,13 @@ async function serve(log: LogLines, token: string | null = null): Promise<HttpSe
       streamed.write('first');
       ctx.body = streamed;
     });
+    router.get('/empty-stream', (ctx) => {
+      ctx.body = new Readable({
+        read() {
+          this.destroy(new Error('the other node is gone'));
+        },
+      });
+    });
     const readBody = createJsonBodyReader({ bytesMax: 1000 });
     router.post('/thing', async (ctx) => {
       const body = await readBody(ctx);
@@ -131,6 +138,11 @@ describe('every service', () => {
     expect(log.lines.filter(({ level }) => level === 50)).toMatchObject([
       { event: 'http.answer-cut', path: '/stream', err: { message: 'the store is closed' } },
     ]);
+  });
+
+  it('breaks the connection if a streamed body fails before its first byte, so that a client retries', async () => {
+    await expect(service.ask({ path: '/empty-stream' })).rejects.toMatchObject({ code: 'ECONNRESET' });
+    expect(log.lines.filter(({ level }) => level === 50)).toMatchObject([{ event: 'http.answer-cut' }]);
   });
 
   it('gives each request an id of its own', async () => {
