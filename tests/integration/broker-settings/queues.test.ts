@@ -140,7 +140,7 @@ coveredBy('unit/services/master/broker/queue-watch')(
   ),
 );
 
-coveredBy('unit/services/master/broker/queue-watch')(
+it(
   'without the management api /health says that it is not known whether policies limit the queues',
   play(
     () => ({}),

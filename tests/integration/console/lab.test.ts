@@ -9,7 +9,7 @@ import type { Call, FromWorker } from '#console/lab/play/calls';
 import { serveConsole } from '#launcher/lab';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
-import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { ROOT } from '#tools/build';
 
@@ -249,35 +249,32 @@ testInBrowser.each([
   expect(await page.locator('.inspector-place b').textContent()).toBe(`#${seq}`);
 });
 
-coveredBy('integration/console/lab-file', testInBrowser)(
-  'what is cut by mouse and appended can be recorded, and a link repeats it',
-  async () => {
-    const { page, complaints } = await visit('#lab?nodes=3&leaders=master&seed=5');
-    await page.getByText('Accepts appends').waitFor();
-    await page.getByRole('button', { name: 'Record' }).click();
-    await page.getByRole('button', { name: 'Break things' }).click();
-    await page.locator('.lab-map svg').scrollIntoViewIfNeeded();
-    const map = await page.locator('.lab-map svg').boundingBox();
-    if (map === null) throw new Error('there is no map');
-    // From the top to the bottom, right of the broker: secondary-1 is there.
-    await page.mouse.move(map.x + map.width * 0.7, map.y + 4);
-    await page.mouse.down();
-    await page.mouse.move(map.x + map.width * 0.7, map.y + map.height - 4, { steps: 4 });
-    await page.mouse.up();
-    await page.getByRole('button', { name: 'Cut: secondary-1', pressed: true }).waitFor();
-    await page.getByLabel('Message', { exact: true }).fill('recorded');
-    await page.getByRole('button', { name: 'Append', exact: true }).click();
-    const sent = page.getByRole('list', { name: 'Appends from this page' });
-    await sent.getByText('Holds it: secondary-2').or(sent.getByText('Acknowledged')).first().waitFor();
-    await page.getByRole('button', { name: 'Make the link' }).click();
-    const link = await page.getByLabel('Link to what was recorded').inputValue();
+testInBrowser('what is cut by mouse and appended can be recorded, and a link repeats it', async () => {
+  const { page, complaints } = await visit('#lab?nodes=3&leaders=master&seed=5');
+  await page.getByText('Accepts appends').waitFor();
+  await page.getByRole('button', { name: 'Record' }).click();
+  await page.getByRole('button', { name: 'Break things' }).click();
+  await page.locator('.lab-map svg').scrollIntoViewIfNeeded();
+  const map = await page.locator('.lab-map svg').boundingBox();
+  if (map === null) throw new Error('there is no map');
+  // From the top to the bottom, right of the broker: secondary-1 is there.
+  await page.mouse.move(map.x + map.width * 0.7, map.y + 4);
+  await page.mouse.down();
+  await page.mouse.move(map.x + map.width * 0.7, map.y + map.height - 4, { steps: 4 });
+  await page.mouse.up();
+  await page.getByRole('button', { name: 'Cut: secondary-1', pressed: true }).waitFor();
+  await page.getByLabel('Message', { exact: true }).fill('recorded');
+  await page.getByRole('button', { name: 'Append', exact: true }).click();
+  const sent = page.getByRole('list', { name: 'Appends from this page' });
+  await sent.getByText('Holds it: secondary-2').or(sent.getByText('Acknowledged')).first().waitFor();
+  await page.getByRole('button', { name: 'Make the link' }).click();
+  const link = await page.getByLabel('Link to what was recorded').inputValue();
 
-    const again = await visit(link.slice(origin.length + 1));
-    await again.page.getByRole('application').press('End');
-    await again.page.getByRole('region', { name: 'Entries' }).getByText('recorded', { exact: true }).waitFor();
-    expect([...complaints, ...again.complaints]).toEqual([]);
-  },
-);
+  const again = await visit(link.slice(origin.length + 1));
+  await again.page.getByRole('application').press('End');
+  await again.page.getByRole('region', { name: 'Entries' }).getByText('recorded', { exact: true }).waitFor();
+  expect([...complaints, ...again.complaints]).toEqual([]);
+});
 
 testInBrowser('on a phone, caption and diagram share the screen, and the keyboard drops a message', async () => {
   const { page, complaints } = await visit('#lab?scene=w&step=3');

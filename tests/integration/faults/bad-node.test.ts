@@ -251,7 +251,7 @@ const FOLLOWERS: Record<
     ),
   );
 
-  coveredBy('unit/services/secondary/lag-watch')(
+  coveredBy('unit/packages/client/transport/outages')(
     'a subscription is disconnected at a secondary with a full disk, but not at one that receives its entries late',
     onShared(
       () => cluster,

@@ -130,7 +130,7 @@ describe.each([...beyondCiSample(['fixed roles', {}]), ['promotable nodes', { PR
   },
 );
 
-coveredBy('damage/damage')(
+coveredBy('integration/faults/holes')(
   'a node waits for the only intact copy, and meanwhile votes, acks and serves the other entries',
   onCluster({}, async (cluster) => {
     await cluster.start();

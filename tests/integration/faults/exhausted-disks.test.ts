@@ -89,7 +89,7 @@ onSmallDisk(
   }),
 );
 
-coveredBy('scenario/disk-remedy', onSmallDisk)(
+onSmallDisk(
   'a member that returns with a full disk drops its entries before it takes a snapshot',
   onCluster({}, async (cluster) => {
     const { disk, env } = mount(cluster, 'secondary-2', 48, 4 * MIB);

@@ -248,7 +248,7 @@ describe.each([...beyondCiSample(['fixed roles', {}]), ['promotable nodes', { PR
   },
 );
 
-coveredBy('scenario/borders')(
+it(
   'after three of five nodes are lost, a force uses the copy of a lagging survivor, and names the next commands',
   onCluster({ secondaries: ['s1', 's2', 's3', 's4'] }, async (cluster) => {
     await cluster.start();

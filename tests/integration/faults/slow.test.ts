@@ -81,7 +81,7 @@ test(
   }),
 );
 
-coveredBy('scenario/host-loss')(
+coveredBy('unit/services/node/host/store-lease')(
   'where each sync takes 1.5 s, a hung master is replaced without reopening a store',
   onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
     const master = await start(cluster);
