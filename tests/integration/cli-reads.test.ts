@@ -128,7 +128,7 @@ it.each([['down', 'SIGKILL'], ...beyondCiSample(['frozen', 'SIGSTOP'])] as const
     })(),
 );
 
-coveredBy('integration/client-default-reads')(
+it(
   'an entry that a failover discards is shown only with --uncommitted',
   onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
     const link = await TcpProxy.open(brokerUrl());

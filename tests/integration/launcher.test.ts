@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '../support/eventually';
 import { ask } from '../support/http/ask';
 import { brokerUrl } from '../support/real/cluster';
@@ -122,38 +121,35 @@ it('npm start brings up a log that outlives Ctrl-C, a node that was killed, and 
   await expectOrderlyStop(fourth);
 });
 
-coveredBy('unit/packages/launcher/kept-log.system')(
-  'with every node’s folder lost no other log is bootstrapped: the greeting says what was lost, and what can be done',
-  async () => {
-    const first = start();
-    await first.isUp();
-    const [log] = await logIds();
-    await expectOrderlyStop(first);
-    for (const node of ['master', 'secondary-1', 'secondary-2']) rmSync(join(place.dataDir, node), { recursive: true });
+it('with every node’s folder lost no other log is bootstrapped: the greeting says what was lost, and what can be done', async () => {
+  const first = start();
+  await first.isUp();
+  const [log] = await logIds();
+  await expectOrderlyStop(first);
+  for (const node of ['master', 'secondary-1', 'secondary-2']) rmSync(join(place.dataDir, node), { recursive: true });
 
-    const second = startOnSharedBroker();
-    await second.isUp();
-    expect(second.output).toContain(`the log ${log} was kept in ${place.dataDir}, and the folder of no node holds`);
-    expect(await logIds()).toEqual([log, log]);
-    await expectStop(second);
+  const second = startOnSharedBroker();
+  await second.isUp();
+  expect(second.output).toContain(`the log ${log} was kept in ${place.dataDir}, and the folder of no node holds`);
+  expect(await logIds()).toEqual([log, log]);
+  await expectStop(second);
 
-    const keptId = readFileSync(join(place.dataDir, 'log-id'));
-    rmSync(place.dataDir, { recursive: true });
-    const third = start();
-    await third.isUp();
-    expect(third.output).toMatch(/ {2}master .* ready, 0 entries, /);
-    const [other, kept] = await logIds();
-    expect(other).not.toBe(log);
-    expect(kept).toBe(other);
-    await expectOrderlyStop(third);
+  const keptId = readFileSync(join(place.dataDir, 'log-id'));
+  rmSync(place.dataDir, { recursive: true });
+  const third = start();
+  await third.isUp();
+  expect(third.output).toMatch(/ {2}master .* ready, 0 entries, /);
+  const [other, kept] = await logIds();
+  expect(other).not.toBe(log);
+  expect(kept).toBe(other);
+  await expectOrderlyStop(third);
 
-    writeFileSync(join(place.dataDir, 'log-id'), keptId);
-    const fourth = startOnSharedBroker();
-    expect(await fourth.ended()).toBe(78);
-    expect(fourth.output).toMatch(/^\S+ \(pid \d+\) ended: exit code 78\. Its last lines, from /m);
-    expect(fourth.output).toContain(`holds the log with LOG_ID ${other}, but LOG_ID is set to ${log}`);
-  },
-);
+  writeFileSync(join(place.dataDir, 'log-id'), keptId);
+  const fourth = startOnSharedBroker();
+  expect(await fourth.ended()).toBe(78);
+  expect(fourth.output).toMatch(/^\S+ \(pid \d+\) ended: exit code 78\. Its last lines, from /m);
+  expect(fourth.output).toContain(`holds the log with LOG_ID ${other}, but LOG_ID is set to ${log}`);
+});
 
 it('a node that ends is told of, and is started again: after a crash by itself, after a stop when told to', async () => {
   const launcher = startOnSharedBroker('--memory');

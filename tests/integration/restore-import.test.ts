@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
-import { coveredBy } from '#tests/support/ci-sample';
+import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { runRlog } from '#tests/support/run-rlog';
 
@@ -45,28 +45,28 @@ async function restore(cluster: RealCluster, former: RealNode, options: readonly
   return master;
 }
 
-coveredBy('unit/shared/storage/backup/restore-point.system', describe).each([
-  ['a new log', []],
-  ['the same log', ['--same-log']],
-])('restored as %s', (_, options: readonly string[]) => {
-  it.each([
-    ['a mistaken trim is undone', ['11'], ['--until', '10'], 1],
-    ['a log that was purged inside a unit continues', ['6', '--purge'], ['--until', '10'], 6],
-    ['a log that was purged entirely continues', ['11', '--purge'], [], 11],
-  ])('%s', (_name, trim, until, first) =>
-    onCluster({ secondaries: ['secondary-1'] }, async (cluster) => {
-      const former = await cluster.start();
-      expect((await postUnit(former, TEN)).status).toBe(201);
-      await rlog(former, 'trim', ...trim, '--yes');
-      await rlog(former, 'backup', file);
-      await rlog(former, 'verify', file);
-      const master = await restore(cluster, former, [...options, ...until]);
-      expect((await postUnit(master, TEN)).json()).toMatchObject({ first: 1, last: 10 });
-      expect((await master.post({ message: 'next', w: 'all' })).json()).toMatchObject({ seq: 11 });
-      expect(await cluster.agreed(12 - first)).toMatchObject([...TEN.slice(first - 1), { message: 'next' }]);
-    })(),
-  );
-});
+describe.each([['a new log', []], ...beyondCiSample(['the same log', ['--same-log']])])(
+  'restored as %s',
+  (_, options: readonly string[]) => {
+    it.each([
+      ['a mistaken trim is undone', ['11'], ['--until', '10'], 1],
+      ['a log that was purged inside a unit continues', ['6', '--purge'], ['--until', '10'], 6],
+      ['a log that was purged entirely continues', ['11', '--purge'], [], 11],
+    ])('%s', (_name, trim, until, first) =>
+      onCluster({ secondaries: ['secondary-1'] }, async (cluster) => {
+        const former = await cluster.start();
+        expect((await postUnit(former, TEN)).status).toBe(201);
+        await rlog(former, 'trim', ...trim, '--yes');
+        await rlog(former, 'backup', file);
+        await rlog(former, 'verify', file);
+        const master = await restore(cluster, former, [...options, ...until]);
+        expect((await postUnit(master, TEN)).json()).toMatchObject({ first: 1, last: 10 });
+        expect((await master.post({ message: 'next', w: 'all' })).json()).toMatchObject({ seq: 11 });
+        expect(await cluster.agreed(12 - first)).toMatchObject([...TEN.slice(first - 1), { message: 'next' }]);
+      })(),
+    );
+  },
+);
 
 it(
   'a unit that fills the body and has the most lines is imported as one, and so is the export of that',

@@ -87,7 +87,7 @@ it(
   }),
 );
 
-coveredBy('unit/services/master/requests/inherited-timestamp').each(['failover', 'transfer'])(
+it.each(['failover', ...beyondCiSample('transfer')])(
   'no entry is missed after a %s to a node whose clock is behind',
   (change) =>
     onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {

@@ -1,7 +1,7 @@
 /** Real disks that fill, and real folders that must lose the bytes of purged and expired entries. */
 
 import { readFileSync } from 'node:fs';
-import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { filesWith } from '#tests/support/files-with';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
@@ -102,7 +102,7 @@ onSmallDisk(
   }),
 );
 
-coveredBy('scenario/disk-remedy', onSmallDisk)(
+onSmallDisk(
   'a master that is restarted with RETENTION_BYTES frees its full secondaries',
   onCluster({}, async (cluster) => {
     await startSmall(cluster, SECONDARIES, MIB);
@@ -146,7 +146,7 @@ test(
   }),
 );
 
-coveredBy('unit/services/master/retention/retention')(
+test(
   'RETENTION_AGE expires the only entry of a quiet log, and its bytes leave the disks',
   onCluster({ env: { RETENTION_AGE: '5s' } }, async (cluster) => {
     const master = await cluster.start();

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beyondCiSample, coveredBy } from '#tests/support/ci-sample';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { flipEntry } from '#tests/support/real/flip-bits';
@@ -109,7 +109,7 @@ it(
   }),
 );
 
-coveredBy('unit/services/master/core/election/force-damage')(
+it(
   'a force that would truncate the first configuration is refused, and names a trim and an import that help',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
@@ -137,7 +137,7 @@ coveredBy('unit/services/master/core/election/force-damage')(
   }),
 );
 
-coveredBy('unit/shared/storage/disk/repair/holes.system')(
+it(
   'a force names the trim that it truncates, and the trimmed entries stay deleted after a restart',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
@@ -154,7 +154,7 @@ coveredBy('unit/shared/storage/disk/repair/holes.system')(
   }),
 );
 
-coveredBy('unit/services/node/repairer')(
+it(
   'a plan offers no truncation for an entry that the disk reads again',
   onCluster(SOLE, async (cluster) => {
     await crashed(cluster, ['master']);
@@ -192,7 +192,7 @@ needing('POSIX signals')(
   }),
 );
 
-coveredBy('unit/packages/cli/commands/force.system')(
+it(
   'a force finds the last of three promotable nodes among the URLs of all',
   onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
     await cluster.start();

@@ -106,7 +106,7 @@ coveredBy('scenario/recovery')(
   }),
 );
 
-coveredBy('scenario/recovery')(
+it(
   'after a majority of the stores is lost for good the log goes on when an operator says so, and says that it was forced',
   onCluster({}, async (cluster) => {
     const clients = await atWork(cluster);
@@ -189,7 +189,7 @@ it(
   ),
 );
 
-coveredBy('scenario/trims')(
+it(
   'a member that the master has never heard blocks a trim, until it is removed',
   onCluster({}, async (cluster) => {
     await (await cluster.start()).post({ message: 'old', w: 'all' });
