@@ -1,4 +1,6 @@
-/** A read with the default options shows every acknowledged append and only committed entries, or it fails. */
+/**
+ * A read with the default options shows every acknowledged append and only committed entries, or it fails.
+ */
 
 import { RlogClient } from '#client/client';
 import { getRlogEventStore } from '#emmett/event-store';

@@ -1,7 +1,7 @@
 /**
- * The pauses of a background load. An append costs a cluster about 20 ms of CPU, so a steady load takes a whole
- * core while its test merely waits for a timer or a restart. The pauses are therefore short after each step
- * of the test, which is when it injects a fault, and grow until the next step.
+ * The pauses of a background load. An append costs a cluster about 20 ms of CPU, so a steady load takes a
+ * whole core while its test merely waits for a timer or a restart. The pauses are therefore short after each
+ * step of the test, which is when it injects a fault, and grow until the next step.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 
