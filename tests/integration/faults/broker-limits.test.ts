@@ -171,7 +171,8 @@ testWithPrivateNode(
       expect(queue?.bytes).toBeGreaterThan(0);
       expect(queue?.overflowed).toBe(false);
     });
-    await Promise.all(Array.from({ length: 100 }, () => clients.append(2, PADDING)));
+    // Concurrent appends could form one batch above the bound, and RabbitMQ would then empty the queue.
+    for (let count = 0; count < 100; count += 1) await clients.append(2, PADDING);
     await eventually('it is shown as full', async () => {
       const { queue } = (await memberOf(VICTIM)) ?? {};
       expect(queue?.overflowed).toBe(true);

@@ -126,6 +126,7 @@ describe("a secondary's link", () => {
         await atWork();
         secondaryLink.slow({ bytesPerSecond: 1024 });
         await clients.append('majority');
+        await clients.burst(100, 1);
         await eventually('it is behind', async () => expect(await lagOf(SECONDARY)).toBeGreaterThan(50));
         secondaryLink.heal();
         await expectRecovered();
@@ -217,6 +218,7 @@ describe("the master's link", () => {
         await atWork();
         masterLink.slow({ bytesPerSecond: 1024 });
         await clients.append('majority');
+        await clients.burst(50, 1);
         await eventually('both are behind', async () => {
           expect(await lagOf(SECONDARY)).toBeGreaterThan(20);
           expect(await lagOf('secondary-2')).toBeGreaterThan(20);
