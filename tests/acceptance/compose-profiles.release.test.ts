@@ -55,7 +55,7 @@ describe('the cluster profile', () => {
           // Two brokers of three are enough to go on, while the third is down.
           await load.more(50);
           await project.on(broker, 'start');
-          await project.untilHealthy(broker);
+          await project.untilRejoined(broker);
           await load.more(20);
           await load.stop();
           await expectInLog(load, await project.agreed(...NODES));
@@ -162,7 +162,7 @@ describe('the cluster profile with classic queues', () => {
         await project.on(broker, 'kill');
         await load.more(50);
         await project.on(broker, 'start');
-        await project.untilHealthy(broker);
+        await project.untilRejoined(broker);
         await load.more(20);
         await load.stop();
         await expectInLog(load, await project.agreed(...NODES));

@@ -36,7 +36,7 @@ const RUN = process.env.REPLICATED_LOG_TEST_RUN ?? 'by-hand';
 /** Starting anything on a machine of two busy cores. */
 const START: Patience = { withinMs: 90_000 };
 /** On such a machine, a restarted broker can need longer than that to rejoin its cluster. */
-const HEALTHY: Patience = { withinMs: 300_000 };
+const REJOIN: Patience = { withinMs: 300_000 };
 
 export interface Queue {
   readonly name: string;
@@ -121,10 +121,17 @@ export class ComposeProject {
   }
 
   async untilHealthy(...services: readonly Service[]): Promise<void> {
-    for (const service of services) {
-      const look = async () => expect(await this.inspect(service, '{{.State.Health.Status}}')).toBe('healthy');
-      await eventually(`${service} is healthy`, look, HEALTHY);
-    }
+    for (const service of services) await this.untilCheckPasses(service, START);
+  }
+
+  /** Waits for a restarted broker of the cluster profile. */
+  untilRejoined(broker: Service): Promise<void> {
+    return this.untilCheckPasses(broker, REJOIN);
+  }
+
+  private async untilCheckPasses(service: Service, patience: Patience): Promise<void> {
+    const look = async () => expect(await this.inspect(service, '{{.State.Health.Status}}')).toBe('healthy');
+    await eventually(`${service} is healthy`, look, patience);
   }
 
   async untilStatus(id: Service, status: MemberHealth['status'], master: Service = 'master'): Promise<void> {
