@@ -33,7 +33,8 @@ integration  every integration test, and a minute of chaos
 compose      the acceptance tests on containers, without those of the release tier
 
 After "system" or "release", any of ${PROJECTS.join(', ')} selects those parts.
-Without a name, or with "unit" or "compose", a path or -t finds tests of every tier. Running no test is a failure.
+Without a name, or with "unit" or "compose", a path or -t finds tests of every tier.
+Running no test is a failure.
 
 Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL name a disposable
 broker; RLOG_TEST_BROKER=container or private chooses the kind to start instead.
