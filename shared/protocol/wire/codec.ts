@@ -19,6 +19,7 @@ import { z } from 'zod';
 import { JsonLimitError, parseBoundedJson } from '../bounded-json';
 import { IDENTITY_LENGTH_MAX } from '../identity';
 import { MESSAGE_BYTES_MAX } from '../limits';
+import { ownBytes } from '../own-bytes';
 import { decodeRecord, type LogRecord, RecordError } from '../record';
 import { NAME_PATTERN } from '../topology';
 import { type EntriesMessage, type WireMessage, wireSchemas } from './messages';
@@ -67,7 +68,7 @@ export function encodeWire(message: WireMessage): Uint8Array {
 }
 
 /**
- * Decodes the body of a message of the kind that the AMQP `type` property names. Records share
+ * Decodes the body of a message of the kind that the AMQP `type` property names. Records may share
  * memory with `body`. Throws a `WireError`.
  */
 export function decodeWire(type: unknown, body: Uint8Array): WireMessage {
@@ -105,16 +106,17 @@ function decodeEntries(body: Uint8Array): EntriesMessage {
   if (!parsed.success) throw faultOf(parsed.error);
   const header = parsed.data;
   const { prevIndex, prevEpoch } = header;
-  const records = decodeLines(body, headerEnd + 1, prevIndex);
+  // The store keeps the records for long, and they are views of these lines.
+  const records = decodeLines(ownBytes(body.subarray(headerEnd + 1)), prevIndex);
   checkSequence({ index: prevIndex, epoch: prevEpoch }, parsed.data.epoch, records);
   return { type: 'entries', ...header, records };
 }
 
-function decodeLines(body: Uint8Array, start: number, prevIndex: number): LogRecord[] {
+function decodeLines(body: Uint8Array, prevIndex: number): LogRecord[] {
   const records: LogRecord[] = [];
   const { buffer, byteOffset } = body;
   const lastEnd = body.lastIndexOf(LINE_FEED);
-  let from = start;
+  let from = 0;
   for (let end = body.indexOf(LINE_FEED, from); end >= 0; end = body.indexOf(LINE_FEED, from)) {
     // Every record but the last must be followed by a comma. Otherwise the body would not be JSON.
     const hasComma = body[end - 1] === COMMA;

@@ -209,3 +209,26 @@ test('a kind that is not known is refused', () => {
     expect(() => decodeWire(type, Buffer.from('{}'))).toThrow(WireError);
   }
 });
+
+describe('the memory that decoded records keep alive', () => {
+  const encoded = (message: string) => encodeWire(batch(0, [{ message, id: 'a' }]));
+  const recordIn = (body: Uint8Array) => (decodeWire('entries', body) as EntriesMessage).records[0] as LogRecord;
+
+  test.each([
+    ['a small body in a block of the pool', 10, 64 * 1024],
+    ['a body that fills a third of a block', 22_000, 64 * 1024],
+    ['a large body in a read buffer of twice its size', 100_000, 200_000],
+  ])('is about their own size, for %s', (_, length, blockBytes) => {
+    const body = encoded('x'.repeat(length));
+    const block = Buffer.alloc(blockBytes);
+    block.set(body, 8);
+    const { bytes } = recordIn(block.subarray(8, 8 + body.length));
+    expect(bytes).toEqual(recordIn(body).bytes);
+    expect(bytes.buffer.byteLength).toBeLessThan(bytes.length + 8);
+  });
+
+  test('is the body itself, if that is large and has a buffer of its own', () => {
+    const body = encoded('x'.repeat(200_000));
+    expect(recordIn(body).bytes.buffer).toBe(body.buffer);
+  });
+});
