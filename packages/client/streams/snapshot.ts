@@ -107,13 +107,23 @@ function copyOf(value: unknown, copies: Map<object, object>): unknown {
  */
 function shellOf(value: object): object | null {
   if (hasPrivateFields(value)) return null;
-  if (ArrayBuffer.isView(value)) return structuredClone(value);
+  if (ArrayBuffer.isView(value)) return copyOfView(value);
   const tag = tagOf(value);
   if (tag === 'Object') return {};
   if (tag === 'Array') return [];
   if (tag === 'Map') return new Map();
   if (tag === 'Set') return new Set();
   return tag === 'Date' ? new Date((value as Date).getTime()) : null;
+}
+
+/**
+ * Copies a typed array or `DataView` into a buffer of its own size. `structuredClone` would copy the whole
+ * underlying buffer, which for a small `Buffer` is a block of Node's pool, with 64 KiB of unrelated data.
+ */
+function copyOfView(view: ArrayBufferView): object {
+  const { buffer, byteOffset, byteLength } = view;
+  const View = Reflect.get(globalThis, tagOf(view)) as new (buffer: ArrayBufferLike) => object;
+  return new View(buffer.slice(byteOffset, byteOffset + byteLength));
 }
 
 /**

@@ -224,3 +224,13 @@ describe('updates of one stream', () => {
     expect(results.map(({ reason }) => reason.message)).toEqual(Array(4).fill(expect.stringContaining('down')));
   });
 });
+
+it('copies only the bytes that the views in a snapshot show, and not the pool around them', async () => {
+  const block = new Uint8Array(64 * 1024).fill(7).buffer;
+  const state = [Buffer.from(block, 8, 4), new Uint16Array(block, 16, 2), new DataView(block, 24, 4)];
+  const start = { [stream]: { state, version: 0 } };
+  const { states } = await other.update(counting(() => [], { start }));
+  const copies = states[stream] as unknown as typeof state;
+  expect(copies.map(({ buffer }) => [...new Uint8Array(buffer)].join(''))).toEqual(['7777', '7777', '7777']);
+  expect(copies.map(({ constructor: kind }) => kind)).toEqual([Buffer, Uint16Array, DataView]);
+});
