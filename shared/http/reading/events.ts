@@ -4,6 +4,7 @@
  * reconnects.
  */
 import { isBookkeeping, trimmedRange } from '#protocol/bookkeeping';
+import { ownBytes } from '#protocol/own-bytes';
 import type { LogRecord } from '#protocol/record';
 import { type ReignRun, type ResetReason, reignRunAt, tokenAt, tokenRest, tokenText } from '#protocol/resume-token';
 import { escapeLineBreaks } from '../line-breaks';
@@ -21,7 +22,7 @@ const LINE_FEED = 0x0a;
 
 /** Entries that are formatted as events, ready to be written to a response. */
 export interface EventChunk {
-  readonly bytes: Buffer;
+  readonly bytes: Uint8Array;
   /** Number of entries in `bytes`. */
   readonly count: number;
   /** The seq of the last entry in `bytes`, or 0 if there is none. */
@@ -111,7 +112,7 @@ function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | '
  * Builds one event from each prefix (`id: …\ndata: `) and the next line of `lines`, and ends it with an empty
  * line.
  */
-function interleaved(prefixes: readonly string[], lines: Buffer): Buffer {
+function interleaved(prefixes: readonly string[], lines: Buffer): Uint8Array {
   const size = prefixes.reduce((sum, { length }) => sum + length + 1, lines.length);
   const events = Buffer.allocUnsafe(size);
   let end = 0;
@@ -123,7 +124,8 @@ function interleaved(prefixes: readonly string[], lines: Buffer): Buffer {
     events[end++] = LINE_FEED;
     start = lineEnd;
   }
-  return escapeLineBreaks(events);
+  // Hundreds of small chunks can wait in the response to a reader that has stalled.
+  return ownBytes(escapeLineBreaks(events));
 }
 
 /** An instruction to the client to drop its entries from the seq `from` on. The tail continues at `from`. */

@@ -16,6 +16,7 @@
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Problem } from '#http/problem';
+import { ownBytes } from '#protocol/own-bytes';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { appendsQueueArguments, type QueueType, rejectedAppendsQueueArguments } from '#protocol/topology';
 import { declareClientQueue } from '../client-queue';
@@ -203,7 +204,7 @@ export class AppendQueue implements SessionWork {
     const consumer = this.screening.consumer(
       { queue, prefetch, isPrefetchFixed: !isClassic, restarted: 'appends.consumer-restarted' },
       {
-        delivery: (message, handle) => void intake.take(message, handle).catch(fail),
+        delivery: (message, handle) => void intake.take(withOwnBody(message), handle).catch(fail),
         // The queue is gone. Ending the publisher makes `watch` reject, and `serve` then declares the queue
         // again.
         missing: () => void publisher.endWithout(queue),
@@ -234,4 +235,10 @@ export class AppendQueue implements SessionWork {
     this.options.trace(reason === this.trouble ? 'debug' : 'warn', event, { reason });
     this.trouble = reason;
   }
+}
+
+/** Detaches the body from amqplib's read buffer, because a delivery can wait long for its write concern. */
+function withOwnBody(message: AppendMessage): AppendMessage {
+  const { buffer, byteOffset, length } = ownBytes(message.content);
+  return { ...message, content: Buffer.from(buffer, byteOffset, length) };
 }

@@ -175,7 +175,7 @@ export class SortedRun {
    * The block that a lookup last read synchronously. `blockNumber` is its number, or −1 if the buffer holds
    * no valid block.
    */
-  private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
+  private readonly block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
   private blockNumber = -1;
   /** The Bloom filter. It is null until it is loaded, and stays null if it is too large to keep. */
   private filter: BloomFilter | null = null;

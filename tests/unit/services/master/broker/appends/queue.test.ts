@@ -3,6 +3,7 @@
  * secondaries. The queues are at a broker that hands out again what was not settled.
  */
 import pino from 'pino';
+import { Intake } from '#master/broker/appends/intake';
 import { AppendQueue } from '#master/broker/appends/queue';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
@@ -167,6 +168,13 @@ test('an append is answered as over HTTP, and leaves the queue', async () => {
   publish('b', 'two', { w: 1 });
   await eventually('the next one is answered', () => expect(answers()).toHaveLength(2));
   expect(answers()[1]).toMatchObject({ seq: 2, answered: 201 });
+});
+
+test('a delivery, which can wait long for its write concern, keeps no block of the pool alive', async () => {
+  const take = jest.spyOn(Intake.prototype, 'take');
+  publish('a', 'one', { w: 3 });
+  await eventually('it is appended', async () => expect(await entries()).toEqual(['one']));
+  expect(take.mock.calls.map(([{ content }]) => content.buffer.byteLength)).toEqual([3]);
 });
 
 test('after the switch to grants, a redelivery that was appended is not rejected, and a new message is', async () => {
