@@ -27,9 +27,9 @@ function refuse(why) {
   process.exitCode = 1;
 }
 
-/** `range`: as in package.json, `>=` and a version. */
+/** Compares only the major versions. `range` is `>=` and a version, as in package.json. */
 function isOlder(version, range) {
-  return version.localeCompare(range.replace('>=', ''), 'en', { numeric: true }) < 0;
+  return Number.parseInt(version, 10) < Number.parseInt(range.replace('>=', ''), 10);
 }
 
 function isInstalled(name) {

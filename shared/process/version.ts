@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 
 interface Manifest {
   readonly version: string;
-  /** `node` is `>=` and the first version of a major release. */
+  /** `node` is `>=` and a version. */
   readonly engines: { readonly node: string };
 }
 
@@ -13,8 +13,9 @@ const MANIFEST = manifestAbove(__dirname);
 export const VERSION = MANIFEST.version;
 
 /**
- * Exits with `exitCode` if Node is older than the package requires. npm only warns of that, and the program
- * would otherwise fail at its first use of a newer feature, or get a wrong result from an older one.
+ * Exits with `exitCode` if Node's major version is lower than the package requires. npm only warns of that,
+ * and the program would otherwise fail at its first use of a newer feature, or get a wrong result from an
+ * older one. An earlier release of the required major version is accepted, because it lacks only fixes.
  */
 export function refuseOldNode(exitCode: number): void {
   const needed = MANIFEST.engines.node;

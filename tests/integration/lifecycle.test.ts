@@ -148,7 +148,7 @@ it.each([
     process.argv = ['node', 'main.js', '--print-config'];
     require(${JSON.stringify(join(ROOT, 'dist', folder, 'main.js'))});`;
   const ended = spawnSync(process.execPath, ['-e', program], { env: { NODE_ID: 'old' }, encoding: 'utf8' });
-  expect(ended).toMatchObject({ status, stdout: '', stderr: 'This is Node 25.9.0, and >=26.0.0 is needed.\n' });
+  expect(ended).toMatchObject({ status, stdout: '', stderr: 'This is Node 25.9.0, and >=26.8.1 is needed.\n' });
 });
 
 describe('wrong settings', () => {

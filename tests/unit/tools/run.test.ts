@@ -41,6 +41,12 @@ test('a Node that is too old is named, with the one that is needed', () => {
   expect(run(checkout, [ENTRY])).toMatchObject({ status: 1, stdout: '', stderr });
 });
 
+test('an earlier release of the needed major version is not refused', () => {
+  const major = Number.parseInt(process.versions.node, 10);
+  writeFileSync(join(checkout, 'package.json'), `{"engines": {"node": ">=${major}.999.0"}}`);
+  expect(run(checkout, [ENTRY]).stderr).toContain('The packages are not installed');
+});
+
 test('a program in TypeScript runs in the same process, with its own arguments and exit code', () => {
   const program = join(checkout, 'program.ts');
   writeFileSync(
