@@ -20,7 +20,8 @@ configMapGenerator:
       - FORWARD_TO_MASTER=true
       # With `all`, every drain and update would block appends that name no write concern.
       - DEFAULT_W=majority
-      # With RabbitMQ 4.2 or later and no append queue, `classic` is faster (docs/operations/rabbitmq.md).
+      # If RabbitMQ uses Khepri (the flag `khepri_db`) and there is no append queue, `classic` is faster
+      # (docs/operations/rabbitmq.md).
       - QUEUE_TYPE=quorum
       # The broker frees the lock of a hung master after two missed heartbeats.
       - AMQP_HEARTBEAT_S=2

@@ -5,7 +5,7 @@
  * same steps.
  *
  * In a cluster, an exclusive queue lives on the broker of its connection. If that broker goes down, RabbitMQ
- * with Khepri (4.2 and later, rabbitmq-server #14573) keeps the queue until the broker is back. The name is
+ * with Khepri (`khepri_db`, rabbitmq-server #14573) keeps the queue until the broker is back. The name is
  * then *dead*: it stays locked although its owner is gone, and no client may declare, delete or purge the
  * queue. A client that finds a name locked therefore probes the queue, to learn whether it is alive.
  *
