@@ -75,7 +75,8 @@ async function takeRestoredLogId(dataDir: string, folders: readonly string[]): P
   return log;
 }
 
-async function findRestored(folders: readonly string[]) {
+/** Returns the folder that was restored since the last start, and its log id, or null if there is none. */
+export async function findRestored(folders: readonly string[]) {
   for (const directory of folders) {
     const log = (await readRestoreNote({ fileSystem: nodeFileSystem, directory }))?.log ?? null;
     if (log !== null) return { log, directory };

@@ -6,13 +6,14 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readArguments } from '#process/cli/program';
 import type { OutlineFacts } from '#protocol/log/outline';
+import { pendingMembersOf } from '#protocol/nodes';
 import type { MembersControl } from '#protocol/record';
 import { readBase } from '#storage/disk/format/base';
 import { readManifest } from '#storage/disk/format/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { readControls } from '#storage/disk/segments/controls';
 import { DATA_DIR } from './commands';
-import { hasRunBefore } from './kept-log';
+import { findRestored, hasRunBefore } from './kept-log';
 import { PROGRAM, SECONDARIES_DEFAULT, SECONDARIES_MAX } from './options';
 
 /**
@@ -36,13 +37,29 @@ export async function withSavedSecondaries(args: readonly string[]): Promise<rea
 async function countSecondaries(dataDir: string): Promise<number> {
   const present = (await readdir(dataDir)).filter((name) => secondaryNumber(name) > 0);
   const folders = ['master', ...present].map((name) => join(dataDir, name));
-  if (!(await hasRunBefore(dataDir, folders))) return Math.max(SECONDARIES_DEFAULT, ...present.map(secondaryNumber));
-  // `members` omits the master that wrote the configuration. In a cluster of promotable nodes, that master
-  // may be named `secondary-N`. Only such a cluster has the complete list `nodes`, which is therefore
-  // preferred.
-  const { members = [], nodes = members, removed = [] } = (await newestConfiguration(folders)) ?? {};
-  const notRemoved = present.filter((name) => !removed.includes(name));
-  return Math.max(0, ...[...nodes, ...notRemoved].map(secondaryNumber));
+  if (await hasRunBefore(dataDir, folders)) {
+    const configuration = await newestConfiguration(folders);
+    // Former members are still pending if the first start after a restore has failed.
+    const pending = configuration === undefined ? [] : pendingMembersOf(configuration);
+    const notRemoved = present.filter((name) => !configuration?.removed?.includes(name));
+    const fewest = pending.length > 0 ? SECONDARIES_DEFAULT : 0;
+    return Math.max(fewest, ...[...nodesIn(configuration), ...notRemoved].map(secondaryNumber));
+  }
+  // After a restore, the other folders can only hold the former log, so their configurations do not count.
+  const restored = await findRestored(folders);
+  const configuration = await newestConfiguration(restored === null ? [] : [restored.directory]);
+  const isAlone = configuration?.formerMembers?.length === 0;
+  return Math.max(isAlone ? 0 : SECONDARIES_DEFAULT, ...[...nodesIn(configuration), ...present].map(secondaryNumber));
+}
+
+/**
+ * Returns the nodes that a configuration names. `members` omits the master that wrote the configuration. In a
+ * cluster of promotable nodes, that master may be named `secondary-N`. Only such a cluster has the complete
+ * list `nodes`, which is therefore preferred.
+ */
+function nodesIn(configuration: MembersControl | undefined): readonly string[] {
+  if (configuration === undefined) return [];
+  return [...(configuration.nodes ?? configuration.members), ...pendingMembersOf(configuration)];
 }
 
 /** Returns the N of `secondary-N`, or 0 if the launcher would not give a secondary this name. */

@@ -45,6 +45,8 @@ export interface MasterSettings extends NodeSettings {
    */
   readonly isNominated?: boolean;
   readonly secondaries: readonly string[];
+  /** True if SECONDARIES names this node and no other. Otherwise the field is absent. */
+  readonly listsOnlyItself?: true;
   /** If true, unknown nodes may join the log. */
   readonly openMembership: boolean;
   readonly defaultWriteConcern: WriteConcern;
@@ -136,7 +138,7 @@ const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
     variable: 'SECONDARIES',
     needs: ['NODE_ID', 'PROMOTABLE'],
     fault: (of) =>
-      of.SECONDARIES.includes(of.NODE_ID) && !of.PROMOTABLE
+      of.SECONDARIES.includes(of.NODE_ID) && !of.PROMOTABLE && !listsOnlyItself(of)
         ? `must not name the master itself, ${of.NODE_ID} (NODE_ID)`
         : null,
   },
@@ -151,9 +153,10 @@ const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
   },
   {
     variable: 'OPEN_MEMBERSHIP',
-    needs: ['SECONDARIES', 'LOG_ID', 'LOG_STORE'],
+    needs: ['SECONDARIES', 'NODE_ID', 'PROMOTABLE', 'LOG_ID', 'LOG_STORE'],
     fault: (of) => {
-      if (!of.OPEN_MEMBERSHIP || of.SECONDARIES.length > 0 || of.LOG_ID !== 'auto') return null;
+      const listed = of.PROMOTABLE ? of.SECONDARIES : othersIn(of);
+      if (!of.OPEN_MEMBERSHIP || listed.length > 0 || of.LOG_ID !== 'auto') return null;
       const why = 'with neither, a master that lost its store could not know that there is a log already';
       return isInMemory(of.LOG_STORE)
         ? `needs SECONDARIES: ${why}`
@@ -204,6 +207,11 @@ function othersIn({ SECONDARIES, NODE_ID }: Pick<Values, 'SECONDARIES' | 'NODE_I
   return SECONDARIES.filter((node) => node !== NODE_ID);
 }
 
+/** Returns whether SECONDARIES asks for a log of one node. An empty value counts as not set, so it cannot. */
+function listsOnlyItself({ SECONDARIES, NODE_ID }: Pick<Values, 'SECONDARIES' | 'NODE_ID'>): boolean {
+  return SECONDARIES.length === 1 && SECONDARIES[0] === NODE_ID;
+}
+
 function suspectAfterMs(of: Pick<Values, 'SUSPECT_AFTER_MS' | 'HEARTBEAT_INTERVAL_MS'>): number {
   return of.SUSPECT_AFTER_MS ?? missedHeartbeatsMs({ heartbeatIntervalMs: of.HEARTBEAT_INTERVAL_MS });
 }
@@ -232,6 +240,7 @@ export function readMasterSettings(environment: Environment = process.env): Mast
   return Object.freeze({
     ...nodeSettings(values, { environment, fields: MASTER_FIELDS }),
     secondaries: Object.freeze(othersIn(values)),
+    ...(listsOnlyItself(values) && { listsOnlyItself: true }),
     openMembership: values.OPEN_MEMBERSHIP,
     defaultWriteConcern: values.DEFAULT_W,
     quorumAppend: values.QUORUM_APPEND,

@@ -25,3 +25,11 @@ export function othersOf(
 export function withNodes(configuration: MembersControl, node: string): MembersControl {
   return { ...configuration, nodes: [node, ...configuration.members].sort() };
 }
+
+/**
+ * Returns the former members of a restored log, as long as no master has decided on its members. A master of
+ * release 0.10.0 can copy the field into its own configurations, which then have members or removed nodes.
+ */
+export function pendingMembersOf({ members, removed, formerMembers = [] }: MembersControl): readonly string[] {
+  return members.length === 0 && removed === undefined ? formerMembers : [];
+}

@@ -83,6 +83,11 @@ export interface MembersControl {
    * The field is absent if there are none.
    */
   readonly removed?: readonly string[];
+  /**
+   * The nodes that the first master of a restored log adds, unless its settings list the nodes. Only a
+   * restore writes the field. The list is empty if the operator has asked for a log of one node.
+   */
+  readonly formerMembers?: readonly string[];
 }
 
 /** The most removed nodes that a configuration names; the oldest beyond this limit are forgotten. */
@@ -289,6 +294,7 @@ function decodeControl(index: number, value: Fields): Control {
     forced,
     lost = [],
     removed = [],
+    formerMembers,
     restoredAt,
     formerLogs,
     formerEpochs,
@@ -326,6 +332,7 @@ function decodeControl(index: number, value: Fields): Control {
       ...(nodes === undefined ? {} : { nodes: [...nodes] }),
       ...(forced === true ? { forced } : {}),
       ...(removed.length > 0 ? { removed: [...removed] } : {}),
+      ...(isList(formerMembers, isString) && { formerMembers: [...formerMembers] }),
     };
   }
   if (control === 'trim' && isCount(first) && first > 1 && isCountUpTo(idsFrom, first) && isCountUpTo(purge, first))

@@ -8,7 +8,7 @@ import type { Restored } from '#storage/backup/restore';
  * the original log, and the steps leave the original alone.
  */
 export function eraseSteps(
-  { log, logName, formerMembers }: Restored,
+  { log, logName, formerMembers, members }: Restored,
   formerName: string,
   restoredNode: string,
 ): string[] {
@@ -18,8 +18,7 @@ export function eraseSteps(
     names.committedStream,
     names.rejectedAppendsQueue,
   ];
-  const otherNodesClause =
-    formerMembers.length > 0 ? ` and SECONDARIES=${formerMembers.join()}, then the others on empty folders` : '';
+  const otherNodesClause = members.length > 0 ? `, then ${members.join(', ')} on empty folders` : '';
   const startStep = [`Start ${restoredNode} with the new folder${otherNodesClause}.`];
   if (logName !== formerName)
     return numbered([

@@ -22,6 +22,8 @@ interface Wanted {
   readonly until: Until | null;
   /** Whether to keep the log id (`--same-log`). The restored log then needs `rlog force`. */
   readonly sameLog: boolean;
+  /** Whether the restored log does without its former members (`--alone`). */
+  readonly alone: boolean;
   /** The path of the list of entries to erase, or null if there is none. */
   readonly list: string | null;
   /** The streams to erase, or null if there are none. */

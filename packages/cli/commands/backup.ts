@@ -6,6 +6,7 @@
 import { defineProgram, flag, option, selector } from '#process/cli/program';
 import { nameField, pathField, textField } from '#process/setting-fields';
 import { keptEntries } from '#protocol/entry';
+import type { Restored } from '#storage/backup/restore';
 import { eraseSteps } from '../backup/erase-steps';
 import { ALLOW_STALE } from '../backup/freshness';
 import { restoreWarnings } from '../backup/restore-warnings';
@@ -91,6 +92,7 @@ export const RESTORE = defineLocal(
         untilField,
       ),
       '--same-log': flag('keep the log id; the restored log then needs rlog force'),
+      '--alone': flag('make a log of one node, which does not take the former members'),
       '--erase': selector('LIST', 'blank or mask the entries in this NDJSON file', textField(null)),
       '--erase-stream': option('NAME', 'blank all entries of this stream; may be repeated', streamsField, {
         isList: true,
@@ -109,6 +111,8 @@ The result is a new log with the same seqs, ids, times and messages. Start its n
 that this command shows, and the others with empty folders: docs/operations/backup-retention.md. Resume
 tokens stay valid up to the restored end, unless --log-name gives the log another name.
 
+If its first start has no SECONDARIES, the log takes its former members, except with --alone or another name.
+
 A line of LIST is {"seq":7,"id":"order-7"}, with "message" and "headers" if the entry is to get new ones.
 Erasing needs an outage, and you must delete the old copies: docs/operations/erasure.md.
 
@@ -121,10 +125,12 @@ Examples:
   async ({ values, operands: paths }, { host, output }) => {
     const { '--data': directory, '--node': node, '--log-name': name, '--until': until, '--same-log': sameLog } = values;
     if (directory === null) throw new WrongUse('--data must name the folder to make');
-    const { '--erase': list, '--erase-stream': streams } = values;
+    const { '--erase': list, '--erase-stream': streams, '--alone': alone } = values;
     const isErasing = list !== null || streams !== null;
     if (sameLog && isErasing)
       throw new WrongUse('--same-log cannot erase: a member that returns would still serve the entries');
+    if (sameLog && alone)
+      throw new WrongUse('--same-log keeps the members: force the log, then run rlog members remove for each');
     // Standard input can be read only once, so at most one of the files may be `-`.
     checkReadOnce([...paths, list ?? '']);
     // This module loads the store and its logger, so it is loaded only when the command runs.
@@ -133,13 +139,13 @@ Examples:
       explained(
         directory,
         withAllSeekable(paths, host, (files) =>
-          restore({ files, directory, node, logName: name, until, sameLog, list, streams }, host),
+          restore({ files, directory, node, logName: name, until, sameLog, alone, list, streams }, host),
         ),
       ),
     );
     // `omitted` counts the entries that were left out so as not to split an atomic append. `deviations` holds
     // the other ways in which the result differs from the request, such as entries that the backup lacks.
-    const { log, logName, first, last, omitted, deviations, formerMembers, erased, source } = restored;
+    const { log, logName, first, last, omitted, deviations, formerMembers, members, erased, source } = restored;
     const steps = erased === undefined ? [] : eraseSteps(restored, source.logName, node);
     const backup = { node: source.node, madeAt: source.madeAt, seq: source.last.seq };
     const entries = last - first + 1;
@@ -155,6 +161,7 @@ Examples:
         first,
         last,
         formerMembers,
+        members,
         ...(untilTime !== undefined && { until: untilTime }),
         ...(omitted > 0 && { omitted }),
         ...deviations,
@@ -166,6 +173,7 @@ Examples:
     if (untilTime !== undefined)
       await output.say(`--until means ${untilTime}.${last === 0 ? ' The log had no entry then.' : ''}`);
     if (!output.isJson) for (const warning of restoreWarnings(restored)) host.printToStderr(warning);
+    if (!sameLog) await output.say(membersSentence(restored, node));
     if (erased !== undefined) {
       await output.say(
         `Erased: ${erased.replaced} replaced, ${erased.trimmed} trimmed, ${erased.beyond} beyond the backup.`,
@@ -174,15 +182,19 @@ Examples:
       await output.say(['To finish:', ...steps].join('\n'));
       return EXIT.done;
     }
+    const others = members.length > 0 ? ', and the others with the same LOG_ID and empty folders' : '';
     const next = sameLog
       ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog force ${logName}`
-      : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same LOG_ID and empty folders.`;
+      : `This is a new log. Start ${node} with LOG_ID=${log}${others}.`;
     await output.say(next);
     if (logName !== source.logName) await output.say(`Set LOG_NAME=${logName} on all nodes of this copy.`);
-    if (!sameLog && formerMembers.length > 0)
-      await output.say(
-        `List the other nodes in SECONDARIES (the backup has ${formerMembers.join()}), or ${node} acknowledges appends alone.`,
-      );
     return EXIT.done;
   },
 );
+
+/** Says which nodes a new log will have. */
+function membersSentence({ members, formerMembers }: Restored, node: string): string {
+  if (members.length > 0) return `The log takes its former members ${members.join(', ')}, unless SECONDARIES is set.`;
+  const former = formerMembers.length > 0 ? ` (the backup has ${formerMembers.join()})` : '';
+  return `${node} acknowledges appends alone, unless SECONDARIES lists other nodes${former}.`;
+}

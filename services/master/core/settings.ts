@@ -11,6 +11,8 @@ import type { BootstrapMode } from './election/bootstrap';
 export interface MasterCoreSettings extends Timers, Voter {
   /** The nodes that are members from the start, whether or not they are up. */
   readonly secondaries: readonly string[];
+  /** If true, SECONDARIES names this node and no other, so a restored log takes no former members. */
+  readonly listsOnlyItself?: boolean;
   /** Whether a node that the settings do not name may become a member by joining. */
   readonly openMembership: boolean;
   /** The conditions under which this master bootstraps a log if there is none. */

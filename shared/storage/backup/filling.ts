@@ -7,6 +7,7 @@
 import { lastInputIn } from '#protocol/bookkeeping';
 import type { HardState } from '#protocol/hard-state';
 import type { Identity } from '#protocol/identity';
+import { pendingMembersOf } from '#protocol/nodes';
 import {
   type Control,
   controlRecord,
@@ -42,6 +43,11 @@ export interface FillingOptions {
    * are copied.
    */
   readonly keepsAges: boolean;
+  /**
+   * The members of a new log whose master has no SECONDARIES: those of the former log, or none by the
+   * operator's wish. With 'unstated' the log has none either, but the launcher starts its usual nodes.
+   */
+  readonly members: 'former' | 'none' | 'unstated';
 }
 
 /** Appends the records of backups to a store, and keeps the outline `store.opened` up to date. */
@@ -77,7 +83,9 @@ export class Filling implements RecordSink {
 
   get formerMembers(): readonly string[] {
     const configuration = this.options.sameLog ? this.store.opened.newestConfiguration().members : this.configuration;
-    return (configuration?.nodes ?? configuration?.members ?? []).filter((node) => node !== this.self.node);
+    if (configuration === null) return [];
+    const nodes = new Set([...(configuration.nodes ?? configuration.members), ...pendingMembersOf(configuration)]);
+    return [...nodes].filter((node) => node !== this.self.node);
   }
 
   /**
@@ -144,11 +152,18 @@ export class Filling implements RecordSink {
   async end(backupEnd: BackupPosition, idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
     await this.reachEpochOf(backupEnd);
-    const { self } = this;
-    // A configuration has `nodes` if the nodes are promotable. The list must name this node, so that
-    // whichever node leads first replicates to it.
-    if (this.configuration?.nodes !== undefined)
-      await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
+    const { self, formerMembers } = this;
+    const { members } = this.options;
+    const additions = {
+      // A configuration has `nodes` if the nodes are promotable. The list must name this node, so that
+      // whichever node leads first replicates to it.
+      ...(this.configuration?.nodes !== undefined && { nodes: [self.node] }),
+      // The former members are not put into `members`, because SECONDARIES could not take them out again.
+      ...(members === 'former' && formerMembers.length > 0 && { formerMembers }),
+      ...(members === 'none' && { formerMembers: [] }),
+    };
+    if (Object.keys(additions).length > 0)
+      await this.appendControls([{ control: 'members', voters: [self], members: [], ...additions }]);
     const { store, trim } = this;
     if (idsFrom !== undefined) {
       // The new trim record also covers the entries that the snapshot replaces. It keeps the former trim's

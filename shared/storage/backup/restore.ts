@@ -6,7 +6,8 @@
  *   reign is the log's id, and a configuration in which the restored store is the only voter. The entries
  *   follow with their former seqs, ids and reigns, but each one epoch later, as if this node had been their
  *   master. The protocol thus needs no special case: the node elects itself, blank nodes fetch the log from
- *   it, and generated ids still resolve by their reign (../record-kind.ts).
+ *   it, and generated ids still resolve by their reign (../record-kind.ts). The last configuration names the
+ *   former members, which the first master adds unless it has SECONDARIES.
  * - The *same log* keeps all records as they were. Its voters are the lost nodes, so an operator has to force
  *   the log. The store has a new id, so no node relies on it for records that the former store acknowledged.
  *
@@ -55,6 +56,8 @@ interface RestoreOptions {
   /** The point up to which the log is restored, or null to restore all records. */
   readonly until: Until | null;
   readonly sameLog: boolean;
+  /** If true, a new log does not take the former members. It cannot be combined with `sameLog`. */
+  readonly alone?: boolean;
   /** The entries to erase. An erasure cannot be combined with `sameLog`. */
   readonly erasure?: Erasure | undefined;
   /** Called between chunks, with the last seq that was read. */
@@ -74,12 +77,14 @@ export interface Restored {
   readonly omitted: number;
   /** The differences between the restored log and the log as it was at `until`. */
   readonly deviations: Deviations;
-  /** The members of the log in the backups, apart from this node. A new log does not inherit them. */
+  /** The members of the log in the backups, apart from this node. */
   readonly formerMembers: readonly string[];
+  /** The members that the restored log has, apart from this node, if its first start has no SECONDARIES. */
+  readonly members: readonly string[];
   readonly erased?: Erased;
 }
 
-type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges'>;
+type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges' | 'members'>;
 
 /**
  * The maximum age of a backup for which an erasure keeps the entries' ages. An operator normally takes the
@@ -136,6 +141,8 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
  * - `formerLogs` and `formerEpochs`: the logs whose resume tokens stay valid in the new log. A log with
  *   another name is a copy beside the original, as in a drill. It inherits no tokens, so that a client which
  *   reaches it by mistake does not continue there.
+ *
+ * Such a copy does not take the former members either, because they go on serving the original.
  */
 async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise<RestorePlan> {
   const former = await startOf(nodeFileSystem, firstBackup);
@@ -147,7 +154,9 @@ async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise
     formerLogs: [...former.formerLogs, logIdOf(header.log)],
     formerEpochs: [...former.formerEpochs, end.epoch].map((epoch) => Math.min(epoch, end.epoch) + 1),
   };
-  return { ...options, origin: { ...(restoredAt !== null && { restoredAt }), ...(!isRenamed && lineage) }, keepsAges };
+  const origin = { ...(restoredAt !== null && { restoredAt }), ...(!isRenamed && lineage) };
+  const defaultMembers = isRenamed && !options.sameLog ? 'unstated' : 'former';
+  return { ...options, origin, keepsAges, members: options.alone ? 'none' : defaultMembers };
 }
 
 /**
@@ -299,6 +308,7 @@ async function fill(
       omitted,
       deviations,
       formerMembers: filling.formerMembers,
+      members: options.members === 'former' ? filling.formerMembers : [],
       ...(erasure && { erased: erasure.summary(firstKept, last) }),
     };
   } finally {

@@ -115,7 +115,8 @@ describe.each([
       const log = await restore(cluster, ...options);
       expect(log === former).toBe(isSame);
       const named = { LOG_ID: log };
-      const master = await cluster.startMaster(named);
+      // A log that has grown by `rlog members add` has no SECONDARIES, so the backup must supply the members.
+      const master = await cluster.startMaster({ ...named, SECONDARIES: '' });
       const answers = new Set<unknown>();
       await eventually('the lone master waits for the others', async () => {
         answers.add((await order(master, LATE))[0]);

@@ -9,11 +9,13 @@
  *
  * A node is admitted by an operator, or by joining if the membership is open. The configuration remembers the
  * nodes that an operator has removed, so that neither SECONDARIES nor a join brings them back.
+ *
+ * If the first master of a restored log has no SECONDARIES, the log's former members stand in for them.
  */
 
 import type { OutlineView } from '#protocol/log/outline';
 import { nodeLabel } from '#protocol/node-label';
-import { othersOf } from '#protocol/nodes';
+import { othersOf, pendingMembersOf } from '#protocol/nodes';
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import { majority, nodeCount } from '#protocol/write-concern';
@@ -100,14 +102,22 @@ export class Membership {
     return named.filter((node) => !isEstablished(node));
   }
 
+  /** The nodes of SECONDARIES, or without that setting the former members that a restored log has yet to add. */
+  private get listed(): readonly string[] {
+    const { secondaries, listsOnlyItself, node } = this.settings;
+    const { members: stored } = this.outline.newestConfiguration();
+    if (stored?.formerMembers === undefined || secondaries.length > 0 || listsOnlyItself) return secondaries;
+    return pendingMembersOf(stored).filter((each) => each !== node);
+  }
+
   /**
-   * The number of nodes in SECONDARIES that the configuration does not name yet, for example after a restore.
+   * The number of `listed` nodes that the configuration does not name yet, for example after a restore.
    * They already count towards the size of the cluster, for the quorum and for write concerns.
    */
   get unlistedCount(): number {
     const { members, removed } = this;
     let count = 0;
-    for (const node of this.settings.secondaries) if (!members.includes(node) && !removed.includes(node)) count += 1;
+    for (const node of this.listed) if (!members.includes(node) && !removed.includes(node)) count += 1;
     return count;
   }
 
@@ -231,7 +241,7 @@ export class Membership {
   /** Resets the wanted members to those of the settings and of the log, without the removed nodes. */
   wantAll(): void {
     const { removed } = this;
-    const names = new Set([...this.members, ...this.settings.secondaries]);
+    const names = new Set([...this.members, ...this.listed]);
     this.wantedMembers = [...names].filter((node) => !removed.includes(node));
   }
 
@@ -308,7 +318,9 @@ export class Membership {
   nextConfiguration(commitIndex: number): MembersControl | null {
     const next = nextConfiguration(this.configuration, this.wantedConfiguration(commitIndex));
     // Writing the same configuration again adds the list of all nodes to it (leadership/control-writer.ts).
-    return next ?? (this.mustNameNodes ? this.configuration : null);
+    // It also drops the former members that this master has declined, which a later master would take.
+    const hasFormerMembers = (this.outline.newestConfiguration().members?.formerMembers?.length ?? 0) > 0;
+    return next ?? (this.mustNameNodes || hasFormerMembers ? this.configuration : null);
   }
 
   wantedConfiguration(commitIndex: number): WantedConfiguration {
@@ -330,7 +342,7 @@ export class Membership {
     const { members: stored } = this.outline.newestConfiguration();
     if (stored === null) return { control: 'members', voters: [this.self], members: [] };
     if (this.cached?.stored !== stored) {
-      const { nodes: _, ...rest } = stored;
+      const { nodes: _, formerMembers: __, ...rest } = stored;
       this.cached = { stored, configuration: { ...rest, members: othersOf(stored, this.self.node) } };
     }
     return this.cached.configuration;

@@ -87,8 +87,9 @@ test('a new log has the seqs, ids, times and messages, and this node as its only
     const { log: identity } = restored;
     const votedFor = `master/${store.storeId}`;
     const reign = backups.store.opened.lastReign;
-    expect(store.hardState).toEqual({ epoch: 3, reign, votedFor, log: identity, identity, commit: 8 });
-    expect(store.opened.newestConfiguration().members).toEqual({ control: 'members', voters: [self], members: [] });
+    expect(store.hardState).toEqual({ epoch: 3, reign, votedFor, log: identity, identity, commit: 9 });
+    const configuration = { control: 'members', voters: [self], members: [], formerMembers: ['secondary-1'] };
+    expect(store.opened.newestConfiguration().members).toEqual(configuration);
     // Ids that the former masters gave are known as well as those of clients.
     expect([generatedId(`${'0'.repeat(15)}1`, 2), 'order-1'].map((id) => store.seqOfId(id))).toEqual([2, 4]);
   });

@@ -88,7 +88,8 @@ test('a new log begins where the backup does, and knows the ids of all entries b
     expect(store.opened.identity).toBe(restored.log);
     expect(store.hardState).toMatchObject({ identity: restored.log, commit: store.durableIndex, epoch: 3 });
     const voters = [{ node: 'master', store: store.storeId }];
-    expect(store.opened.newestConfiguration().members).toEqual({ control: 'members', voters, members: [] });
+    const configuration = { control: 'members', voters, members: [], formerMembers: ['a'] };
+    expect(store.opened.newestConfiguration().members).toEqual(configuration);
   });
   const found = await inspectStore(nodeFileSystem, join(parent, 'master'));
   expect(found).toMatchObject({ damages: [], node: 'master', firstSeq: log.droppedSeq + 1, lastSeq: 80 });

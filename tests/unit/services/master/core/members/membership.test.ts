@@ -6,7 +6,7 @@ import { LogOutline } from '#protocol/log/outline';
 import { controlRecord, type MembersControl } from '#protocol/record';
 import { beat, LeadershipHarness, leadershipOfThree, SELF, SETTINGS } from '../leadership-harness';
 
-type Configuration = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed'>>;
+type Configuration = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed' | 'formerMembers'>>;
 
 /** A log with this configuration; null: an empty log. */
 function membershipOf(secondaries: readonly string[], list: Configuration | null, more = {}): Membership {
@@ -47,6 +47,13 @@ test('the bootstrap node is not young for a promoted node, although SECONDARIES 
   const configuration = { voters: [...VOTERS, { node: 'founder', store: 'disk' }], members: ['founder', 's1'] };
   expect(membershipOf(['s1'], configuration, { promotable: true, bootstrap: 'never' }).young).toEqual([]);
   expect(membershipOf(['s1'], configuration, { promotable: true, bootstrap: 'auto' }).young).toEqual(['founder']);
+});
+
+test('former members count before the log names them, unless an earlier release has decided on the members', () => {
+  const formerMembers = ['s1', 's2'];
+  expect(membershipOf([], { formerMembers })).toMatchObject({ wanted: formerMembers, unlistedCount: 2 });
+  expect(membershipOf([], { formerMembers, members: ['x'] })).toMatchObject({ wanted: ['x'], unlistedCount: 0 });
+  expect(membershipOf([], { formerMembers, removed: ['x'] })).toMatchObject({ wanted: [], unlistedCount: 0 });
 });
 
 describe.each<[what: string, secondaries: string[], list: Configuration | null, expected: Record<string, string[]>]>([
