@@ -89,6 +89,8 @@ test(
     publish('foreign', 'orders.order-1', user);
     publish('unnamed', 'billing.1');
     publish('binary', 'billing.1', user, Buffer.from([0x08, 0x96]));
+    const erased = { 'rlog-stream': 'billing.1', 'rlog-headers': { 'rlog-erased': 'true' } };
+    channel.publish(user, '', Buffer.from(''), { messageId: 'erased', userId: user, headers: erased });
     publish('own', 'billing.1', user);
     publish('default', 'legacy.1');
     const master = await leader();
@@ -97,10 +99,11 @@ test(
       expect(writers).toEqual([`own ${user}`, 'default legacy']);
       expect(rejected.map(({ messageId, headers }) => `${messageId} ${headers.status}`).sort()).toEqual([
         'binary 400',
+        'erased 403',
         'foreign 403',
         'unnamed 403',
       ]);
-      expect((await get(master, '/metrics', 'audit-token')).text).toMatch(/^rlog_amqp_appends_rejected_total\S* 3$/m);
+      expect((await get(master, '/metrics', 'audit-token')).text).toMatch(/^rlog_amqp_appends_rejected_total\S* 4$/m);
       expect(linesOf(master, 'appends.rejected')[0]).toMatchObject({ level: 40, total: 1 });
     });
     expect(rejected.find(({ messageId }) => messageId === 'binary').headers.user_id).toBe(user);

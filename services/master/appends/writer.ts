@@ -1,7 +1,7 @@
 /**
  * Applies a caller's grant to its appends, over HTTP and AMQP. It checks that the grant covers each entry's
  * stream, and sets the entry's `rlog-writer` header to the grant's name. A grant without a name removes that
- * header instead.
+ * header instead. No grant may set the header `rlog-erased`, because readers skip an entry that has it.
  */
 
 import { notGranted } from '#http/grants/permit';
@@ -11,7 +11,7 @@ import { SLICE_ENTRIES_MAX } from '#master/core/admission/slices';
 import type { UnitRun } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import { covers, type Grant } from '#process/grants/grant';
-import { type NewEntry, newEntryOf } from '#protocol/entry';
+import { ERASED_HEADER, type NewEntry, newEntryOf } from '#protocol/entry';
 import { headersFault } from '#protocol/stream';
 import { WRITER_HEADER, withoutWriter } from '#protocol/writer';
 
@@ -43,6 +43,10 @@ export class Writer {
     if (!covers(grant.append, stream)) {
       const target = stream === undefined ? 'without a stream' : `to the stream "${stream}"`;
       return refusalOf(this.denied(`append ${target}`), entry);
+    }
+    if (entry.headers?.[ERASED_HEADER] !== undefined) {
+      const remedy = 'leave it out, or use API_TOKEN over HTTP to copy erased entries';
+      return refusalOf(this.denied(`set the header ${ERASED_HEADER}; ${remedy}`), entry);
     }
     const headers = this.withWriter(entry.headers);
     // The writer counts against the limits on headers, because the secondaries check those limits on the

@@ -33,7 +33,7 @@ export function isRestricted(ctx: Context): boolean {
 }
 
 export function notGranted({ name }: Grant, action: string): Problem {
-  const detail = `the grant "${name}" may not ${action}`;
+  const detail = `${name === null ? 'this token' : `the grant "${name}"`} may not ${action}`;
   return { kind: PROBLEM_KINDS.notPermitted, detail, headers: INSUFFICIENT_SCOPE };
 }
 

@@ -89,6 +89,24 @@ test('a grant overwrites rlog-writer, APPEND_TOKEN strips it, and API_TOKEN pres
   expect((await append('api', forged)).headers).toEqual(forged.headers);
 });
 
+test('only API_TOKEN may set rlog-erased, and nothing of a refused append is stored', async () => {
+  const marked = (headers = { 'rlog-erased': 'true' }) => ({ ...own, message: '', headers });
+  const refusal = { status: 403, detail: expect.stringMatching(/rlog-erased.*API_TOKEN/), stored: false };
+  for (const name of ['shipping', 'append']) {
+    for (const body of [marked(), marked({ 'rlog-erased': 'TRUE' }), [own, marked()]])
+      expect(await append(name, body)).toMatchObject(refusal);
+    for (const [query, line] of [
+      ['false', marked()],
+      ['lines', { entries: [own, marked()] }],
+    ]) {
+      const { text } = await log.ask(name, `POST /messages?atomic=${query}`, [line], { 'Rlog-Import': 'true' });
+      expect(text).toMatch(/"status":403.*rlog-erased/);
+    }
+    expect(await append(name, marked({ 'Rlog-Erased': 'true' }))).toMatchObject({ status: 400 });
+  }
+  expect(await append('api', marked())).toMatchObject({ seq: 3, headers: marked().headers });
+});
+
 test('a retry of an unmarked entry under a grant is a repeat', async () => {
   const first = await append('append', { ...own, id: 'a' });
   expect(await append('shipping', { ...own, id: 'a' })).toEqual(first);
