@@ -441,7 +441,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders, node: a }
             exp_annotations:
-              summary: a of the log orders cannot reload GRANTS_FILE, so a revocation may not apply.
+              summary: a of the log orders cannot reload GRANTS_FILE or a token file, so a revocation may not apply.
               runbook: docs/operations/monitoring.md#the-grants-differ
 
   - name: acknowledgements stop while clients keep retrying

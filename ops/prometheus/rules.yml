@@ -186,7 +186,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.node }} of the log {{ $labels.log }} cannot reload GRANTS_FILE, so a revocation may not apply.'
+          summary: '{{ $labels.node }} of the log {{ $labels.log }} cannot reload GRANTS_FILE or a token file, so a revocation may not apply.'
           runbook: docs/operations/monitoring.md#the-grants-differ
 
       # By age, because a busy consumer is always some entries behind.

@@ -5,6 +5,7 @@
 
 import { redirectBaseOf } from '#http/expected-log';
 import { grantsFingerprint } from '#http/grants/fingerprint';
+import { credentialWarnings } from '#node/credential-warnings';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts, scrubOf } from '#node/state/node-facts';
 import { StorageError } from '#storage/log-store';
@@ -116,8 +117,8 @@ function statusOf(
       // is therefore shown only while the store itself reports damage.
       const losses = storeLosses.length === 0 ? storeLosses : [...storeLosses, ...(retention?.losses ?? [])];
       const retentionWarnings = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
-      const grantWarnings = settings.http.grants?.warnings ?? [];
-      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...retentionWarnings, ...grantWarnings];
+      const fileWarnings = credentialWarnings(settings);
+      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...retentionWarnings, ...fileWarnings];
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };

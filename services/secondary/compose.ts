@@ -9,6 +9,7 @@ import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
 import { controlOptionsOf } from '#node/control/control-link';
+import { credentialWarnings } from '#node/credential-warnings';
 import { ReplicationLog } from '#node/replication-log';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts, scrubOf } from '#node/state/node-facts';
@@ -107,7 +108,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const reportsLagging = () => lag.isLagging && injector.settings.delayMs === 0 && injector.heldBackBatches === 0;
   const health = () => {
     const { shortage, losses } = context.store;
-    const warnings = [...broker.warnings, ...(settings.http.grants?.warnings ?? [])];
+    const fileWarnings = credentialWarnings(settings);
+    const warnings = [...broker.warnings, ...fileWarnings];
     const adapter = { broker: broker.status(), warnings, now: performance.now() };
     const body = secondaryHealth({
       node: settings.nodeId,
@@ -118,7 +120,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       losses,
     });
     const grants = grantsFingerprint(settings.http);
-    return { ...body, ...scrubOf(context.store), grants, ...(reportsLagging() && { lagging: true as const }) };
+    const status = body.status === 'ok' && fileWarnings.length > 0 ? 'degraded' : body.status;
+    return { ...body, status, ...scrubOf(context.store), grants, ...(reportsLagging() && { lagging: true as const }) };
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);

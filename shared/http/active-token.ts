@@ -1,10 +1,12 @@
 /**
- * Holds the current value of a token setting, such as API_TOKEN. A token in a file can be rotated while the
- * node runs. The unfinished requests that the old value authorised are then disconnected.
+ * Holds the current value of a token setting, such as API_TOKEN. A token in a file can be rotated or revoked
+ * while the node runs. The unfinished requests that the old value authorised are then disconnected.
  */
-import { hash } from 'node:crypto';
+import { hash, timingSafeEqual } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
-import { type AccessToken, RIGHTS } from '#process/access-tokens';
+import { Reloads } from '#process/access-file';
+import { type AccessToken, RIGHTS, readTokenFile, TOKEN_VARIABLES } from '#process/access-tokens';
+import { isPipe } from '#process/file-kind';
 import { OpenRequests } from './open-requests';
 
 /**
@@ -16,7 +18,10 @@ const BY_SETTING = new WeakMap<AccessToken, ActiveToken>();
 export class ActiveToken {
   /** The index of the token's right in `RIGHTS`. A higher index includes the rights below it. */
   readonly rightIndex: number;
+  /** The digest of the last valid value. It admits nobody while `reloads.isRevoked` is true. */
   digest: Buffer;
+  readonly reloads: Reloads;
+  private readonly file: string | null;
   /**
    * The unfinished requests of this token, or null for a token from an environment variable, which cannot
    * change.
@@ -33,6 +38,8 @@ export class ActiveToken {
   private constructor({ right, token, file }: AccessToken) {
     this.rightIndex = RIGHTS.indexOf(right);
     this.digest = digestOf(token);
+    this.reloads = new Reloads(`${TOKEN_VARIABLES[right]}_FILE`);
+    this.file = file;
     this.requests = file === null ? null : new OpenRequests();
   }
 
@@ -41,12 +48,25 @@ export class ActiveToken {
     this.requests?.admit(response);
   }
 
-  /** Sets the token's value. If the value has changed, the token's unfinished requests are disconnected. */
-  replace(token: string): void {
-    const digest = digestOf(token);
-    if (digest.equals(this.digest)) return;
-    this.digest = digest;
-    this.requests?.disconnect(() => true);
+  /** Returns whether this token admits a request whose token has `digest`. It compares in constant time. */
+  matches(digest: Buffer): boolean {
+    return timingSafeEqual(this.digest, digest) && !this.reloads.isRevoked;
+  }
+
+  /**
+   * Reads the token's file again, and throws if it is unusable. If the token has changed or is revoked, its
+   * unfinished requests are disconnected.
+   */
+  reload(): void {
+    const { file, digest: former } = this;
+    if (file === null || isPipe(file)) return;
+    try {
+      this.reloads.run(() => {
+        this.digest = digestOf(readTokenFile(file));
+      });
+    } finally {
+      if (!this.matches(former)) this.requests?.disconnect(() => true);
+    }
   }
 }
 

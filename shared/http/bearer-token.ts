@@ -12,11 +12,10 @@
  * The tokens of grants are looked up by their digest.
  */
 
-import { timingSafeEqual } from 'node:crypto';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
-import { type AccessToken, RIGHTS, type Right, readTokenFile, TOKEN_VARIABLES } from '#process/access-tokens';
+import { type AccessToken, RIGHTS, type Right, TOKEN_VARIABLES } from '#process/access-tokens';
 import { readOnChange } from '#process/file-watch';
 import type { GrantsFile } from '#process/grants/file';
 import { UNNAMED } from '#process/grants/grant';
@@ -51,14 +50,14 @@ export function tokenGuard(
   const activeTokens = tokens.map((setting) => {
     const { file } = setting;
     const token = ActiveToken.of(setting);
-    if (file !== null) readOnChange([file], () => token.replace(readTokenFile(file)), { logger, until: stopping });
+    if (file !== null) readOnChange([file], () => token.reload(), { logger, until: stopping });
     return token;
   });
   const grantGuard = grants && GrantGuard.of(grants);
   // A grant must not share a token with a token setting. A changed token file can cause or end such a clash,
   // so it also reloads the grants.
   const files = tokens.flatMap(({ file }) => file ?? []);
-  const reload = (): void => grantGuard?.reload(new Map(tokens.map(digestAndVariableOf)));
+  const reload = (): void => grantGuard?.reload(new Map(tokens.flatMap(digestAndVariableOf)));
   if (grants) readOnChange([grants.file, ...files], reload, { logger, until: stopping });
   return (ctx) => {
     const given = /^bearer +(.*)$/i.exec(ctx.req.headers.authorization ?? '')?.[1];
@@ -85,24 +84,24 @@ export function tokenGuard(
 }
 
 /**
- * Returns the hex digest of a setting's current token, and the name of its variable. The token's file is read
- * again first, because the watcher of that file may not have seen a change yet.
+ * Returns the hex digest of a setting's current token, and the name of its variable, or nothing if the token
+ * is revoked. The token's file is read again first, because its watcher may not have seen a change yet.
  */
-function digestAndVariableOf(setting: AccessToken): [digest: string, variable: string] {
+function digestAndVariableOf(setting: AccessToken): [digest: string, variable: string][] {
   const token = ActiveToken.of(setting);
   try {
-    if (setting.file !== null) token.replace(readTokenFile(setting.file));
+    token.reload();
   } catch {
-    // The watcher of the token's file logs the error, and the previous token stays valid.
+    // The watcher of the token's file logs the error.
   }
-  return [token.digest.toString('hex'), TOKEN_VARIABLES[setting.right]];
+  return token.reloads.isRevoked ? [] : [[token.digest.toString('hex'), TOKEN_VARIABLES[setting.right]]];
 }
 
 /** Returns the token with the highest right among those that match `digest`, or null if none matches. */
 function strongestMatch(digest: Buffer, activeTokens: readonly ActiveToken[]): ActiveToken | null {
   let match: ActiveToken | null = null;
   for (const token of activeTokens)
-    if (timingSafeEqual(token.digest, digest) && (match === null || token.rightIndex > match.rightIndex)) match = token;
+    if (token.matches(digest) && (match === null || token.rightIndex > match.rightIndex)) match = token;
   return match;
 }
 

@@ -5,8 +5,8 @@
  * their own in GRANTS_FILE (see grants/file.ts).
  */
 import { hash } from 'node:crypto';
-import { decodeText } from './credential-file';
-import { readNamedFile } from './file-error';
+import { readAccessFile } from './access-file';
+import { rememberFile } from './file-kind';
 import { GrantsFile, sharedTokenFault } from './grants/file';
 import { isPlaceholder, PLACEHOLDER_FAULT } from './placeholder';
 import { tokenIn } from './setting-fields';
@@ -105,7 +105,7 @@ export function accessTokens(values: SettingValues<TokenFields>): readonly Acces
 
 /** Reads a token from its file. Throws an `Error` that says what is wrong, without quoting the token. */
 export function readTokenFile(file: string): string {
-  const read = accessTokenIn(decodeText(readNamedFile(file)));
+  const read = accessTokenIn(readAccessFile(file, `${file} is empty`));
   if ('value' in read) return read.value;
   throw new Error(`the token in ${file} ${read.fault}`);
 }
@@ -123,6 +123,7 @@ function accessTokenField() {
 function tokenFileField() {
   return settingField<{ readonly file: string; readonly token: string } | null>((file) => {
     try {
+      rememberFile(file);
       return { value: { file, token: readTokenFile(file) } };
     } catch (error) {
       return { fault: `must name a file with a token: ${error instanceof Error ? error.message : String(error)}` };

@@ -1,5 +1,6 @@
 /** Reads credentials from files that may be replaced while the process runs. */
 import { statSync } from 'node:fs';
+import { observeFile, rememberFile } from './file-kind';
 import { decoderFor, ENCODING_ADVICE } from './text-decoder';
 
 /** Decodes the content of a file. Throws an `Error` that gives the cause and quotes none of the content. */
@@ -31,6 +32,7 @@ export class CredentialFile<Value> {
     readonly file: string,
     private readonly read: (file: string) => Value,
   ) {
+    rememberFile(file);
     this.#value = read(file);
   }
 
@@ -41,8 +43,10 @@ export class CredentialFile<Value> {
    */
   current(onUnusable?: (facts: { files: readonly string[]; reason: string }) => void): Value {
     try {
+      const stats = statSync(this.file);
+      observeFile(this.file, stats);
       // A pipe, as in `<(vault read …)`, can be read only once.
-      if (statSync(this.file).isFile()) this.#value = this.read(this.file);
+      if (stats.isFile()) this.#value = this.read(this.file);
       this.#reportedReason = null;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);

@@ -149,6 +149,7 @@ export const LOG_EVENTS = {
   'role.changed': 'role changed',
   'role.changing': 'changing role',
   'settings.file-read': 'reloaded a changed settings file',
+  'settings.file-revoked': 'a token or grants file stays empty or missing: it admits nobody',
   'settings.file-unusable': 'cannot reload a changed settings file: keeping its previous contents',
   'settings.ignored': 'ignoring an environment variable',
   'settings.no-public-url': 'PUBLIC_URL is not set: advertising an address that only this machine can reach',

@@ -159,7 +159,7 @@ export const METRICS = {
   },
   rlog_grants_reload_failed: {
     type: 'gauge',
-    help: '1 while GRANTS_FILE cannot be reloaded, so that the previous grants apply.',
+    help: '1 while GRANTS_FILE or a token file cannot be reloaded. `/health` says why.',
   },
   rlog_http_requests_total: {
     type: 'counter',

@@ -8,6 +8,7 @@
 import type { Metric, Registry } from 'prom-client';
 import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { LogReader } from '#http/reading/log-reader';
+import { reloadWarnings } from '#node/credential-warnings';
 import type { Distribution } from '#process/distribution';
 import type { NodeSettings } from '#process/node-settings';
 import { VERSION } from '#process/version';
@@ -107,7 +108,7 @@ export class MetricsPage {
       rlog_store_losses: isOnDisk ? store.losses.length : null,
       rlog_store_sync_duration_seconds: store.syncs,
       rlog_grants_fingerprint: Number.parseInt((http && grantsFingerprint(http)) ?? '0', 16),
-      rlog_grants_reload_failed: Number(typeof http?.grants?.failure === 'string'),
+      rlog_grants_reload_failed: Number(http !== undefined && reloadWarnings(http).length > 0),
       rlog_http_requests_total: this.requests.series,
       rlog_build_info: [{ labels: { version: VERSION }, value: 1 }],
     };

@@ -23,6 +23,9 @@ export function grantsFingerprint({ grants, tokens }: Pick<NodeSettings['http'],
   const apiToken = tokens.find(({ right }) => right === 'operate');
   if (apiToken === undefined) return null;
   const hmac = createHmac('sha256', ActiveToken.of(apiToken).digest).update(grants.contentDigest);
-  for (const token of tokens) hmac.update(token.right).update(ActiveToken.of(token).digest);
+  for (const token of tokens) {
+    const { digest, reloads } = ActiveToken.of(token);
+    if (!reloads.isRevoked) hmac.update(token.right).update(digest);
+  }
   return hmac.digest('hex').slice(0, DIGITS);
 }

@@ -48,16 +48,19 @@ export class GrantGuard {
 
   /**
    * Reloads GRANTS_FILE, and disconnects the requests whose token is gone or whose grant was narrowed or
-   * renamed. If the file is invalid, this method throws and the previous grants still apply.
+   * renamed. If the file is unusable, this method throws, also when it has revoked all grants for that.
    * @param reserved maps the hex digest of each token setting to its name, such as API_TOKEN. No grant may
    * use one of those tokens.
    */
   reload(reserved: ReadonlyMap<string, string>): void {
-    this.grants.reload(reserved);
-    this.requests.disconnect(({ digest, grant: former }) => {
-      const grant = this.grants.ofDigest(digest);
-      return grant === undefined || !hasAllRightsOf(grant, former);
-    });
+    try {
+      this.grants.reload(reserved);
+    } finally {
+      this.requests.disconnect(({ digest, grant: former }) => {
+        const grant = this.grants.ofDigest(digest);
+        return grant === undefined || !hasAllRightsOf(grant, former);
+      });
+    }
   }
 }
 

@@ -42,6 +42,3 @@ export function hasAllRightsOf(grant: Grant, former: Grant): boolean {
     former.read.every((prefix) => covers(grant.read, prefix))
   );
 }
-
-/** The start of the warning in `/health` after a failed reload. `rlog doctor` searches for this text. */
-export const RELOAD_FAILED = 'GRANTS_FILE cannot be reloaded';

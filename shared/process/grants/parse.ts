@@ -7,6 +7,7 @@
 import { findNodeAtLocation, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { STREAM_NAME } from '#protocol/stream';
 import { isWriterName, WRITER_LENGTH_MAX } from '#protocol/writer';
+import { VacantFile } from '../access-file';
 import { isPlaceholder, PLACEHOLDER_FAULT } from '../placeholder';
 import { tokenIn } from '../setting-fields';
 import type { Grant } from './grant';
@@ -18,7 +19,11 @@ export interface Grants {
    * the grant for messages without a `user_id`.
    */
   readonly byUser: ReadonlyMap<string | undefined, Grant>;
+  /** A fault for each grant that has neither `append` nor `read`. Such a grant has no rights. */
+  readonly withoutRights: readonly string[];
 }
+
+export const EMPTY_FAULT = 'the file is empty: write {} for no grants';
 
 const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
 /**
@@ -26,7 +31,6 @@ const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
  * the keys of the file, and generated tokens are longer than this.
  */
 const QUOTED_LENGTH_MAX = 15;
-const RIGHTS_ADVICE = 'Write "read": [""] to read everything, or list the prefixes, as in "read": ["orders."]';
 const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
 
 /** Throws the error for a position in the text. */
@@ -58,8 +62,7 @@ export function parseGrants(text: string): Grants {
     if (byUser.has(undefined)) refuseGrant(node, `amqpDefault is already set for "${byUser.get(undefined)?.name}"`);
     byUser.set(undefined, grant);
   }
-  if (withoutRights.length > 0) throw new Error(`${withoutRights.join('; ')}. ${RIGHTS_ADVICE}`);
-  return { byToken, byUser };
+  return { byToken, byUser, withoutRights };
 }
 
 function treeOf(text: string, refuse: Refuse): Node {
@@ -69,7 +72,9 @@ function treeOf(text: string, refuse: Refuse): Node {
     const words = printParseErrorCode(at.error).replace(/\B[A-Z]/g, ' $&');
     refuse(at, `invalid JSON: ${words.toLowerCase()}`);
   }
-  return root ?? refuse({ offset: 0 }, 'the file is empty: write {} for no grants');
+  // A file without a value has only comments, as when an operator has commented everything out.
+  if (root === undefined) throw new VacantFile(EMPTY_FAULT);
+  return root;
 }
 
 interface ParsedGrant {

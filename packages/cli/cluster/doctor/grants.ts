@@ -1,12 +1,12 @@
 /**
  * Checks that all nodes enforce the same grants, for `rlog doctor`. Each node reads its own GRANTS_FILE, and
  * reports a fingerprint of the grants in its health. If the nodes differ, a failover changes what callers may
- * do.
+ * do. It also checks that no node enforces an outdated token file or GRANTS_FILE.
  */
 
 import type { Context } from '#cli/command-line/command';
 import { pause } from '#client/transport/retries';
-import { RELOAD_FAILED } from '#process/grants/grant';
+import { CANNOT_RELOAD, WAS_REPLACED } from '#process/file-warnings';
 import { findNodes, type SeenNode } from '../nodes';
 import type { Finding } from './finding';
 
@@ -15,6 +15,8 @@ import type { Finding } from './finding';
  * moment after each change.
  */
 const RELOAD_MS = 2_000;
+/** Matches a warning about a file whose previous content still applies. It captures the variable and cause. */
+const OUTDATED = new RegExp(`(\\w+_TOKEN_FILE|GRANTS_FILE) (${CANNOT_RELOAD}|${WAS_REPLACED})`, 'g');
 const REMEDY = 'Give every node the same GRANTS_FILE and tokens.';
 
 /** Judges the grants, and asks the nodes a second time before it reports a fault. */
@@ -54,8 +56,13 @@ export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   if (refusing.length > 0 && answering.length > 0)
     add('fault', `This token is refused by ${refusing.join(', ')}, but accepted by other nodes. ${REMEDY}`);
   for (const { name, health } of nodes)
-    if (`${health?.warning}`.includes(RELOAD_FAILED))
-      add('fault', `${name} cannot reload GRANTS_FILE, so a revocation may not apply. Correct the file.`);
+    for (const [, variable, cause] of `${health?.warning}`.matchAll(OUTDATED))
+      add(
+        'fault',
+        cause === WAS_REPLACED
+          ? `${variable} was replaced, but ${name} still sees the old file, so a revocation may not apply. Restart ${name}.`
+          : `${name} cannot reload ${variable}, so a revocation may not apply. Correct the file.`,
+      );
   const [fingerprint] = fingerprints;
   if (findings.length === 0 && fingerprint)
     add('ok', `All nodes${answering.length < nodes.length ? ' that answer' : ''} enforce the grants ${fingerprint}.`);

@@ -180,7 +180,7 @@ function* nodeWarnings(name: string, { warning }: Details, check: Check): Return
  * clocks.
  */
 function checkOf(warning: string): Check {
-  if (warning.startsWith('GRANTS_FILE') || warning.startsWith('Unlisted nodes')) return 'state';
+  if (/^[A-Z_]+_FILE /.test(warning) || warning.startsWith('Unlisted nodes')) return 'state';
   return warning.includes('RETENTION_AGE') ? 'clock' : 'broker';
 }
 

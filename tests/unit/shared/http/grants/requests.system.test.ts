@@ -155,6 +155,14 @@ describe('a reload', () => {
     expect(await survives(grants)).toBe(expected);
   });
 
+  test("that removes a grant's last right leaves it none, and applies the rest of the file", async () => {
+    expect(await survives({ shipping: { tokens: ['shipping-token'] } })).toBe(false);
+    expect(await append('shipping', own)).toMatchObject({ status: 403 });
+    expect((await log.ask('shipping', 'GET /messages?stream=shipping.1')).status).toBe(403);
+    expect((await log.ask('audit', 'GET /messages')).status).toBe(401);
+    expect(log.node.health().warning).toMatch(/would not start.*grant "shipping": has neither append nor read/);
+  });
+
   test.each([
     ['{"shipping": {', 'invalid JSON'],
     [{ 'orders-token': 'orders' }, 'grant "…": expected a JSON object'],
