@@ -25,7 +25,7 @@ import type { LauncherHost } from './launcher-host';
 import { type LogNameLock, lockLogName } from './log-name-lock';
 import { Node, READY_MS_MAX } from './node';
 import { checkNodes, environmentOf, planNodes } from './node-plan';
-import type { LauncherSettings } from './options';
+import { type LauncherSettings, needsCredential } from './options';
 import { awaitHealth, awaitReady, readHealth } from './readiness';
 
 /**
@@ -220,6 +220,7 @@ export class Launcher {
       env: settings.environment,
       ways: settings.mayInstall ? WAYS : WAYS.filter((way) => way !== 'install'),
       ports: BROKER_PORTS,
+      isProtected: needsCredential(settings),
       log: (line) => this.say(`  ${line}`),
       signal,
       onDied: (how) => void this.reviveBroker(how),

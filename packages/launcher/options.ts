@@ -129,6 +129,11 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
   };
 }
 
+/** Returns whether the nodes' clients need a token or a certificate. */
+export function needsCredential({ token, environment }: LauncherSettings): boolean {
+  return token !== null || Boolean(environment.HTTP_TLS_CLIENT_CA_FILE);
+}
+
 function readDelays(text: string): ReadText<ReadonlyMap<string, number>> {
   const delays = new Map<string, number>();
   for (const part of text.split(',')) {

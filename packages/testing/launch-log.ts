@@ -10,7 +10,7 @@ import { OwnBroker } from '#launcher/broker/own-broker';
 import { provideBroker } from '#launcher/broker/provide';
 import { Launcher } from '#launcher/launcher';
 import { checkNodes, planNodes } from '#launcher/node-plan';
-import { type LauncherSettings, readLauncherSettings } from '#launcher/options';
+import { type LauncherSettings, needsCredential, readLauncherSettings } from '#launcher/options';
 import { deleteBrokerObjects } from './broker-objects';
 import type { Cleanup } from './cleanup';
 import { freePortRow } from './free-port-row';
@@ -51,7 +51,7 @@ export async function launchLog(
   const wanted = settingsOf(options, dataDir);
   checkNodes(wanted, null);
   const env = { ...process.env, AMQP_URL: options.amqpUrl ?? process.env.AMQP_URL };
-  const broker = await provideBroker({ name: 'rlog-testing', env, log: say });
+  const broker = await provideBroker({ name: 'rlog-testing', env, log: say, isProtected: needsCredential(wanted) });
   cleanup.add(() => broker.stop());
   const { amqpUrl, management } = broker;
   const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };

@@ -59,14 +59,16 @@ async function logIds(): Promise<unknown[]> {
   return [log, JSON.parse(kept)];
 }
 
-async function messages(node: number): Promise<string[]> {
-  const answer = await ask(url(node), { path: '/messages' });
+async function messages(node: number, headers = {}): Promise<string[]> {
+  const answer = await ask(url(node), { path: '/messages', headers });
   return (JSON.parse(answer.text) as { message: string }[]).map(({ message }) => message);
 }
 
-async function untilAllShow(texts: readonly string[]): Promise<void> {
+async function untilAllShow(texts: readonly string[], headers = {}): Promise<void> {
   for (const node of [0, 1, 2]) {
-    await eventually(`node ${node} shows ${texts.join(', ')}`, async () => expect(await messages(node)).toEqual(texts));
+    await eventually(`node ${node} shows ${texts.join(', ')}`, async () =>
+      expect(await messages(node, headers)).toEqual(texts),
+    );
   }
 }
 
@@ -107,6 +109,7 @@ it('npm start brings up a log that outlives Ctrl-C, a node that was killed, and 
 
   const third = start();
   await third.isUp();
+  expect(third.output).toContain('log in as rlog / rlog\n');
   expect(third.output).toMatch(/ {2}master .* 1 entry, /);
   await append('two');
   await untilAllShow(['one', 'two']);
@@ -115,9 +118,15 @@ it('npm start brings up a log that outlives Ctrl-C, a node that was killed, and 
   third.signal('SIGKILL');
   expect(await awaitGone(orphans, LEFTOVER_MS)).toEqual([]);
 
-  const fourth = start();
+  // With a token, the documented login must not open the broker, although its data has that user.
+  const fourth = new NpmStart(place, [], { env: { API_TOKEN: 'a-token' } });
+  running.push(fourth);
   await fourth.isUp();
-  await untilAllShow(['one', 'two']);
+  await untilAllShow(['one', 'two'], { Authorization: 'Bearer a-token' });
+  const [, ui, password] = /RabbitMQ UI +(\S+) +log in as rlog \/ (\w{32})\n/.exec(fourth.output);
+  const statusOf = async (login) =>
+    (await ask(ui, { path: '/api/whoami', headers: { Authorization: `Basic ${btoa(login)}` } })).status;
+  expect([await statusOf('rlog:rlog'), await statusOf(`rlog:${password}`)]).toEqual([401, 200]);
   await expectOrderlyStop(fourth);
 });
 

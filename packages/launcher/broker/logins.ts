@@ -1,9 +1,10 @@
 /**
  * Defines the users of a broker that the launcher starts, as files that RabbitMQ imports at every boot.
  *
- * People use the *documented* login, which is the same on every such broker. The launcher and its nodes use a
- * *private* login that only this broker accepts. They therefore cannot connect to another launcher's broker,
- * even if that broker has taken over the port.
+ * People use the *documented* login, which is the same on every such broker, unless the nodes need a
+ * credential: its password is then random (password.ts). The launcher and its nodes use a *private* login
+ * that only this broker accepts. They therefore cannot connect to another launcher's broker, even if that
+ * broker has taken over the port.
  */
 import { createHash, randomBytes } from 'node:crypto';
 
@@ -23,15 +24,20 @@ export const DOCUMENTED_LOGIN: Login = { user: 'rlog', password: 'rlog' };
  * RabbitMQ cluster share their users and would otherwise overwrite each other's password.
  */
 export function newPrivateLogin(broker: string): Login {
-  return { user: `${broker}-nodes`, password: randomBytes(16).toString('hex') };
+  return { user: `${broker}-nodes`, password: randomPassword() };
+}
+
+/** Returns 128 random bits as hex digits, which need no escaping in a URL. */
+export function randomPassword(): string {
+  return randomBytes(16).toString('hex');
 }
 
 /**
  * Returns the definitions to import, as JSON. They include the vhost `/`, because a RabbitMQ that imports
  * definitions creates neither its default user nor its default vhost.
  */
-export function renderDefinitions(privateLogin: Login): string {
-  const users = [userDefinition(DOCUMENTED_LOGIN, ['administrator']), userDefinition(privateLogin, [])];
+export function renderDefinitions(privateLogin: Login, peoplesLogin: Login): string {
+  const users = [userDefinition(peoplesLogin, ['administrator']), userDefinition(privateLogin, [])];
   const permissions = users.map(({ name }) => ({ user: name, vhost: '/', configure: '.*', write: '.*', read: '.*' }));
   return JSON.stringify({ vhosts: [{ name: '/' }], users, permissions });
 }

@@ -23,6 +23,7 @@ import { greet } from './given-broker';
 import { LaunchError, messageOf } from './launch-error';
 import type { Command, Leash } from './leash/leash';
 import { DOCUMENTED_LOGIN, type Login, newPrivateLogin, renderDefinitions } from './logins';
+import { secretPassword } from './password';
 import { findRefused, freePorts, LOOPBACK } from './ports';
 import { retry } from './retry';
 
@@ -45,6 +46,8 @@ export interface StartOptions {
   readonly env: Environment;
   /** The preferred ports. A port that is taken or not specified is replaced by a random free port. */
   readonly ports?: { readonly amqp?: number; readonly management?: number } | undefined;
+  /** Whether the login for people gets a random password instead of the documented one (password.ts). */
+  readonly isProtected?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Called if the broker exits without having been told to. `how` is the leash's exit code or signal. */
   readonly onDied?: ((how: string) => void) | undefined;
@@ -98,7 +101,7 @@ export const RM_OPTIONS = { recursive: true, force: true, maxRetries: 5, retryDe
 const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(RM_OPTIONS)})`;
 
 export class OwnBroker {
-  /** The broker's URL with the fixed login that the manual gives to users (logins.ts). */
+  /** The broker's URL with the login for people (logins.ts). */
   readonly amqpUrl: string;
   /** The broker's URL with a login that no other broker accepts. */
   readonly privateUrl: string;
@@ -115,12 +118,12 @@ export class OwnBroker {
     private readonly spec: BrokerSpec,
     private readonly setup: BrokerSetup,
     private readonly options: StartOptions,
-    privateLogin: Login,
+    logins: { readonly nodes: Login; readonly people: Login },
   ) {
     const address = ({ user, password }: Login, port: number): string => `${user}:${password}@${LOOPBACK}:${port}`;
-    this.amqpUrl = `amqp://${address(DOCUMENTED_LOGIN, setup.ports.amqp)}`;
-    this.privateUrl = `amqp://${address(privateLogin, setup.ports.amqp)}`;
-    this.management = `http://${address(DOCUMENTED_LOGIN, setup.ports.management)}`;
+    this.amqpUrl = `amqp://${address(logins.people, setup.ports.amqp)}`;
+    this.privateUrl = `amqp://${address(logins.nodes, setup.ports.amqp)}`;
+    this.management = `http://${address(logins.people, setup.ports.management)}`;
   }
 
   /**
@@ -131,15 +134,16 @@ export class OwnBroker {
    * @throws a LaunchError of `start`, or the abort signal's reason
    */
   static async launch(options: StartOptions, specify: (setup: BrokerSetup) => BrokerSpec): Promise<OwnBroker> {
-    const login = newPrivateLogin(options.name);
+    const password = options.isProtected ? await secretPassword(options.dataDir) : DOCUMENTED_LOGIN.password;
+    const logins = { nodes: newPrivateLogin(options.name), people: { ...DOCUMENTED_LOGIN, password } };
     for (let launches = 1; ; launches += 1) {
       const dataDir = resolve(options.dataDir ?? mkdtempSync(join(tmpdir(), 'replicated-log-broker-')));
       let broker: OwnBroker | undefined;
       try {
         mkdirSync(join(dataDir, 'log'), { recursive: true, mode: PRIVATE_FOLDER_MODE });
         const ports = await choosePorts(launches === 1 ? options.ports : undefined);
-        const setup = { dataDir, ports, definitions: renderDefinitions(login) };
-        broker = new OwnBroker(specify(setup), setup, options, login);
+        const setup = { dataDir, ports, definitions: renderDefinitions(logins.nodes, logins.people) };
+        broker = new OwnBroker(specify(setup), setup, options, logins);
         await broker.start(options.signal);
         return broker;
       } catch (error) {
