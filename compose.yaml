@@ -14,7 +14,8 @@
 #   docker compose --profile '*' down                    stops it all; the log stays in the volumes (`down --volumes` deletes it)
 #
 # The defaults publish every port on loopback. With another BIND_ADDRESS, the containers start only with a token and with your own
-# passwords, from the environment or a file `.env` (docs/operations/containers.md).
+# passwords, from the environment or a file `.env` (docs/operations/containers.md). With a token, the broker needs its passwords
+# on loopback too.
 name: replicated-log
 
 # Compose cannot compare values, so each entry point decides by this address whether its container may start without secrets.
@@ -36,6 +37,7 @@ x-broker: &broker
     RLOG_ADMIN_PASSWORD: ${RLOG_ADMIN_PASSWORD:-admin}
     RLOG_ERLANG_COOKIE: ${RLOG_ERLANG_COOKIE:-replicated-log}
     RLOG_PUBLISHED_ON: *published-on
+    RLOG_TOKENS_SET: ${API_TOKEN:+API_TOKEN} ${APPEND_TOKEN:+APPEND_TOKEN} ${READ_TOKEN:+READ_TOKEN}
     RLOG_PEERS: rabbitmq rabbitmq-2 rabbitmq-3
     RLOG_MEMORY_MIB: ${BROKER_MEMORY_MIB:-1024}
     RLOG_LOG_LEVEL: ${BROKER_LOG_LEVEL:-}
@@ -389,7 +391,7 @@ services:
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${GRAFANA_PORT:-3000}:3000']
     volumes:
       - ./ops/grafana/provisioning:/etc/grafana/provisioning:ro
-      - ./ops/grafana/replicated-log.json:/var/lib/grafana/dashboards/replicated-log.json:ro
+      - ./ops/grafana:/var/lib/grafana/dashboards:ro
       - grafana:/var/lib/grafana
     logging: *logging
 

@@ -4,6 +4,7 @@
 #   RLOG_PASSWORD, RLOG_MONITOR_PASSWORD, RLOG_ADMIN_PASSWORD   of the users in definitions.json; unset: those written there
 #   RLOG_ERLANG_COOKIE                                          the secret that the brokers of a cluster share
 #   RLOG_PUBLISHED_ON                                           the host's address for the UI; only loopback allows default secrets
+#   RLOG_TOKENS_SET                                             names of the nodes' tokens that are set; any forbids default secrets
 #   RLOG_PEERS                                                  hosts of all brokers, this one among them; the first founds the cluster
 #   RLOG_MEMORY_MIB                                             the container's memory limit
 #   RLOG_LOG_LEVEL                                              of the broker's log, unfiltered; unset: unexpected warnings and errors
@@ -19,16 +20,17 @@ default_secrets() {
     case "${!name:-}" in '' | rlog | monitor | admin | replicated-log) printf ' %s' "$name" ;; esac
   done
 }
+# The management API does not check Host, so even on loopback a web page could read there what the nodes' tokens protect.
+read -r token _ <<<"${RLOG_TOKENS_SET:-}"
 case "${RLOG_PUBLISHED_ON:-}" in
-  127.* | ::1 | '[::1]') ;;
-  *)
-    if [ "${1:-}" = rabbitmq-server ] && [ -n "$(default_secrets)" ]; then
-      echo "BIND_ADDRESS is ${RLOG_PUBLISHED_ON:-unknown}, not loopback, so RabbitMQ does not start with a default secret." \
-        "Set your own in .env for:$(default_secrets). The nodes also need API_TOKEN. See docs/operations/containers.md." >&2
-      exit 78
-    fi
-    ;;
+  127.* | ::1 | '[::1]') cause=${token:+$token is set} more='' ;;
+  *) cause="BIND_ADDRESS is ${RLOG_PUBLISHED_ON:-unknown}, not loopback" more=' The nodes also need API_TOKEN.' ;;
 esac
+if [ "${1:-}" = rabbitmq-server ] && [ -n "$cause" ] && [ -n "$(default_secrets)" ]; then
+  echo "$cause, so RabbitMQ does not start with a default secret." \
+    "Set your own in .env for:$(default_secrets).$more See docs/operations/containers.md." >&2
+  exit 78
+fi
 
 # Some engines allow a billion open files. A fixed `ulimits` in compose.yaml fails on those that allow few.
 if [ "$(ulimit -n)" -gt 1048576 ]; then ulimit -n 1048576; fi

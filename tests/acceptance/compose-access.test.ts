@@ -90,6 +90,13 @@ describe('with an explicit BIND_ADDRESS=127.0.0.1', () => {
 
   testScraping('Prometheus reads the nodes without a token');
 
+  it.each(['API_TOKEN', 'APPEND_TOKEN', 'READ_TOKEN'])('with %s, the broker demands its secrets', async (name) => {
+    expect(await refusalOf('rabbitmq', { BIND_ADDRESS: '127.0.0.1', [name]: 'a-token' })).toEqual({
+      code: 78,
+      said: expect.stringMatching(`${name} is set, so .* for: ${BROKER_SECRETS.join(' ')}\\.`),
+    });
+  });
+
   it.each(['127.0.0.2', '[::1]'])('so does a node on %s', async (BIND_ADDRESS) => {
     const { said } = await refusalOf('master', { BIND_ADDRESS }, 'master', '--print-config');
     expect(JSON.parse(said)).toMatchObject({ ALLOW_ANONYMOUS: true });

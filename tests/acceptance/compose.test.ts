@@ -529,7 +529,14 @@ describe("grants in the manual's override file", () => {
       try {
         grant('old');
         const up = ['up', '--detach', '--wait', '--wait-timeout', '180'];
-        await project.compose(['--file', 'compose.yaml', '--file', file, ...up], { API_TOKEN: 'api' });
+        const secrets = {
+          API_TOKEN: 'api',
+          RLOG_PASSWORD: 'first',
+          RLOG_MONITOR_PASSWORD: 'second',
+          RLOG_ADMIN_PASSWORD: 'third',
+          RLOG_ERLANG_COOKIE: 'fourth',
+        };
+        await project.compose(['--file', 'compose.yaml', '--file', file, ...up], secrets);
         expect(await statusesOf('old')).toEqual([200, 200, 200]);
         grant('new');
         await eventually('it is revoked', async () => expect(await statusesOf('old')).toEqual([401, 401, 401]));
