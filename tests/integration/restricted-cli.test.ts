@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { RlogClient } from '#client/index';
 import { eventually } from '#tests/support/eventually';
 import { TEAMS, writeGrants } from '#tests/support/grants';
-import { RealCluster } from '#tests/support/real/cluster';
+import { brokerUrl, RealCluster } from '#tests/support/real/cluster';
 import { runRlog } from '#tests/support/run-rlog';
 
 const GRANTS_FILE = writeGrants(TEAMS);
@@ -101,6 +101,12 @@ test.each(['status', 'doctor'])('rlog %s reports a wrong token as refused, not a
   const { code, said } = await rlog(command, { token: 'wrong' });
   expect([code, said]).toEqual([1, expect.stringContaining('token was refused')]);
   expect(said).not.toContain('unreachable');
+});
+
+test("rlog doctor warns that the broker's default login is a way around the tokens", async () => {
+  const warning = (users) => expect.stringMatching(`broker\twarning\t.*default login, as used by ${users}`);
+  expect(await rlog('doctor', { token: 'api-token' })).toEqual({ code: 0, said: warning('.*master') });
+  expect(await rlog(`doctor --amqp ${brokerUrl()}`)).toEqual({ code: 0, said: warning('--amqp') });
 });
 
 test('rlog doctor fails while a node has no grants, and passes once it has the same file', async () => {

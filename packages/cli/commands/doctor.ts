@@ -11,6 +11,7 @@ import { type Examined, examineNodes } from '../cluster/doctor/examine';
 import type { Finding } from '../cluster/doctor/finding';
 import { examineGrants } from '../cluster/doctor/grants';
 import { judge } from '../cluster/doctor/judge';
+import { judgeLogins } from '../cluster/doctor/logins';
 import { exitCodeIfNoneAnswers, secondariesOf } from '../cluster/nodes';
 import { defineCommand } from '../command-line/command';
 import { EXIT, WrongUse } from '../io/outcome';
@@ -35,8 +36,11 @@ Examples:
   async ({ values: { '--amqp': amqp, '--amqp-ca': ca } }, context) => {
     const nodes = await examineNodes(context);
     const findings = [...judge(nodes), ...(await examineGrants(nodes, context))];
-    if (amqp !== null) findings.push(...(await askBroker(amqp, ca, nodes)));
-    findings.push(...(await examineCertificates([...nodes.map(({ url }) => url), ...(amqp?.split(',') ?? [])])));
+    const brokerUrls = amqp?.split(',').map((url) => url.trim()) ?? [];
+    const ofBroker = amqp === null ? [] : await askBroker(brokerUrls, ca, nodes);
+    const isLoggedIn = ofBroker.some(({ result }) => result === 'ok');
+    findings.push(...ofBroker, ...judgeLogins(nodes, isLoggedIn ? brokerUrls : []));
+    findings.push(...(await examineCertificates([...nodes.map(({ url }) => url), ...brokerUrls])));
     await context.output.table(
       findings,
       ['check', 'result', ''],
@@ -48,8 +52,11 @@ Examples:
   },
 );
 
-async function askBroker(amqp: string, ca: string | null, nodes: readonly Examined[]): Promise<readonly Finding[]> {
-  const urls = amqp.split(',').map((url) => url.trim());
+async function askBroker(
+  urls: readonly string[],
+  ca: string | null,
+  nodes: readonly Examined[],
+): Promise<readonly Finding[]> {
   if (!urls.every((url) => /^amqps?:/.test(url) && URL.canParse(url)))
     throw new WrongUse('--amqp must be amqp:// or amqps:// URLs, comma-separated');
   const authorities = ca === null ? null : await readFile(ca).catch(() => null);

@@ -153,6 +153,10 @@ export const METRICS = {
     type: 'gauge',
     help: 'DISK_FREE_MIN: free bytes below which writes are refused.',
   },
+  rlog_broker_default_login: {
+    type: 'gauge',
+    help: '1 if the node logs in to the broker with a password from a manual, which is a way around its tokens. Only a node that needs a credential has it.',
+  },
   rlog_grants_fingerprint: {
     type: 'gauge',
     help: '`grants` of `/health` as a number; 0 without GRANTS_FILE. It must be equal on all nodes.',
@@ -200,6 +204,7 @@ export type Readings = { readonly [Name in MetricName]: Reading<Name> };
 type SharedMetric =
   | 'rlog_http_requests_total'
   | 'rlog_build_info'
+  | 'rlog_broker_default_login'
   | `rlog_grants_${'fingerprint' | 'reload_failed'}`
   | `rlog_consumer_lag_${'entries' | 'seconds'}`
   | `rlog_store_${'bytes' | 'full' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`

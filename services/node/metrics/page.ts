@@ -6,6 +6,7 @@
  * prom-client is loaded at the first scrape, so that a node starts sooner. Its counts for Node.js begin then.
  */
 import type { Metric, Registry } from 'prom-client';
+import { hasDefaultLogin } from '#amqp/default-login';
 import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { LogReader } from '#http/reading/log-reader';
 import { reloadWarnings } from '#node/credential-warnings';
@@ -50,7 +51,7 @@ export class MetricsPage {
 
   constructor(
     private readonly settings: Pick<NodeSettings, 'logName' | 'nodeId'> &
-      Partial<Pick<NodeSettings, 'watchedConsumers' | 'http'>>,
+      Partial<Pick<NodeSettings, 'watchedConsumers' | 'http' | 'broker'>>,
   ) {
     this.consumers = new ConsumerLag(settings.watchedConsumers ?? []);
   }
@@ -107,12 +108,22 @@ export class MetricsPage {
       rlog_store_scrub_timestamp_seconds: isOnDisk ? (store.scrubbedAt ?? 0) / 1000 : null,
       rlog_store_losses: isOnDisk ? store.losses.length : null,
       rlog_store_sync_duration_seconds: store.syncs,
+      rlog_broker_default_login: defaultLoginOf(this.settings),
       rlog_grants_fingerprint: Number.parseInt((http && grantsFingerprint(http)) ?? '0', 16),
       rlog_grants_reload_failed: Number(http !== undefined && reloadWarnings(http).length > 0),
       rlog_http_requests_total: this.requests.series,
       rlog_build_info: [{ labels: { version: VERSION }, value: 1 }],
     };
   }
+}
+
+/** Returns 1 if the node uses a default login at the broker, or null if its own clients need no credential. */
+function defaultLoginOf({ http, broker }: Partial<Pick<NodeSettings, 'http' | 'broker'>>): number | null {
+  if (broker === undefined || !(http?.tokens.length || http?.certificate?.clientCa)) return null;
+  const { urls, urlsFile, managementUrl } = broker;
+  return Number(
+    [...(urlsFile?.current() ?? urls), ...(managementUrl === null ? [] : [managementUrl])].some(hasDefaultLogin),
+  );
 }
 
 /**

@@ -18,6 +18,11 @@ export interface Examined extends SeenNode {
    * It is accurate to about a second.
    */
   readonly aheadMs: number | null;
+  /**
+   * Whether the node uses a default login at the broker. It is absent if that is unknown, or if the node
+   * needs no credential.
+   */
+  readonly hasDefaultLogin?: boolean;
   /** The token may not read `/metrics`. */
   readonly isDenied?: true;
 }
@@ -40,7 +45,9 @@ async function examine(node: SeenNode, context: Context): Promise<Examined> {
     const freeBytes = metricIn(text, 'rlog_store_free_bytes');
     const freeBytesMin = metricIn(text, 'rlog_store_free_min_bytes') ?? 0;
     const logName = /^rlog_build_info\{.*\blog="([\w-]+)"/m.exec(text)?.[1] ?? null;
-    return { ...node, logName, aheadMs, disk: freeBytes === null ? null : { freeBytes, freeBytesMin } };
+    const disk = freeBytes === null ? null : { freeBytes, freeBytesMin };
+    const defaultLogin = metricIn(text, 'rlog_broker_default_login');
+    return { ...node, logName, aheadMs, disk, ...(defaultLogin !== null && { hasDefaultLogin: defaultLogin === 1 }) };
   } catch {
     // The node has just answered `/health`. Its metrics only add detail, so their failure is not reported.
     return unknown;
