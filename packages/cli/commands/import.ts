@@ -41,7 +41,7 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   checkEncoding([values['--type'], values['--id-prefix']]);
   // Without `--id-field`, the id of another system's event is a hash of the input.
   const rawIds = mapping?.paths.id === undefined ? 'hash' : 'field';
-  const run: ImportRun = {
+  const run: Omit<ImportRun, 'needsResume'> = {
     args: context.args,
     isPiped: isStandardInput(path),
     ids: mapping === null ? 'export' : rawIds,
@@ -73,7 +73,8 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
     // With this flag, an entry that the log has stored and then erased counts as repeated. Also, what an
     // export adds to an entry does not count against the master's MAX_BODY_BYTES.
     importing: true,
-    advice: (_, error, unit) => importAdvice(error, unit, run),
+    advice: (_, error, unit) =>
+      importAdvice(error, unit, { ...run, needsResume: run.ids === 'hash' && raw?.beginning.isOwn === true }),
   }).finally(() => ended.abort());
   if (produced.code !== EXIT.done) return produced.code;
   const deviations: Deviations = {
@@ -82,7 +83,6 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
     streamFallbacks: raw?.events.fallbacks.stream ?? 0,
     typeFallbacks: raw?.events.fallbacks.type ?? 0,
     unusedOptions: unused.all,
-    mayBeOtherFile: raw?.beginning.isUncertain ?? false,
   };
   await reportImport(produced, deviations, context);
   return EXIT.done;
@@ -114,7 +114,7 @@ interface Reading {
   readonly signal: AbortSignal;
 }
 
-/** Returns the units of another system's events, and the stages that have counts to report. */
+/** Returns the units of another system's events, and the stages that the report and the advice consult. */
 function eventsIn(
   mapping: Mapping,
   { input, values, streamOf, signal }: Reading,

@@ -10,12 +10,18 @@ export interface ImportRun {
   readonly isPiped: boolean;
   /** The source of the ids: the export itself, the field that `--id-field` names, or a hash of the input. */
   readonly ids: 'export' | 'field' | 'hash';
+  /**
+   * Whether a command that continues this run needs `--resume`. It must be false while the events that the
+   * log has could be those of another file, because that command would lose them.
+   */
+  readonly needsResume: boolean;
 }
 
 /** The flags that apply only to exports, and cannot be combined with `--raw`. */
 export const EXPORT_FLAGS = ['--drop-positions', '--drop-unknown', '--renumber', '--allow-partial'] as const;
 
 const SKIPS = 'it skips the entries that are stored';
+const TOO_LARGE = 'Raise MAX_MESSAGE_BYTES and the limit of any proxy, or remove that event';
 
 /**
  * The advice after an id conflict, by the source of the ids. `removed` applies instead if the entry that has
@@ -25,13 +31,17 @@ const ID_CONFLICT = {
   export: 'To add that entry, give it another "id" in the input and run the import again.',
   field:
     'If the input uses the id twice, correct it and run the import again. If an earlier import stored this event, use the same field options; if the id is from another source, import the events from this one on with a new --id-prefix.',
-  hash: 'An earlier import stored this event with another stream or type. Use the same field options to continue it, or a new --id-prefix to store all events again, also erased ones.',
+  hash: 'An earlier import stored this event with another stream or type. Use the same field options and --resume to continue it, or a new --id-prefix to store all events again, also erased ones.',
   removed: 'If an earlier import stored it, use the same options, or import only the events that are new since then.',
 };
 
 export function importAdvice(error: RlogError, unit: InputUnit | undefined, run: ImportRun): string {
+  const rerun = (lead: string, withoutResume: string): string =>
+    run.needsResume ? adviceOf({ lead, options: [] }, run) : withoutResume;
   if (error instanceof InputError)
-    return error.remedy === undefined ? `Fix that and run the import again: ${SKIPS}.` : adviceOf(error.remedy, run);
+    return error.remedy === undefined
+      ? rerun('Fix that. To continue', `Fix that and run the import again: ${SKIPS}.`)
+      : adviceOf(error.remedy, run);
   if (isRefusal(error, 'wrong-expected-version')) {
     const lead = 'The stream has other entries in this log, or the input lacks earlier ones. To accept new versions';
     return adviceOf({ lead, options: ['--renumber'] }, run);
@@ -39,7 +49,7 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   if (isRefusal(error, 'too-large') && unit !== undefined)
     return run.ids === 'export'
       ? `With ids, this append takes ${requestBytes(unit)} bytes. It must fit MAX_BODY_BYTES, and each message MAX_MESSAGE_BYTES: give this log the limits of the source, check those of any proxy, and run the import again.`
-      : 'Raise MAX_MESSAGE_BYTES and the limit of any proxy, or remove that event, and run the import again.';
+      : rerun(`${TOO_LARGE}. To continue`, `${TOO_LARGE}, and run the import again.`);
   if (isRefusal(error, 'id-conflict')) return ID_CONFLICT[error.problem.removed === true ? 'removed' : run.ids];
   // `ids-known` means that the log already has some of the append's ids, but not all.
   if (isRefusal(error, 'ids-known'))
@@ -53,15 +63,17 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
     const end = unit === undefined ? '' : `, up to and including the entry on line ${unit.at(-1)?.line}`;
     return `If an earlier import stored that atomic append, remove its lines and all before them from the input${end}.`;
   }
-  return `Running the import again is safe: ${SKIPS}.`;
+  return rerun('To continue', `Running the import again is safe: ${SKIPS}.`);
 }
 
 /**
  * Returns advice to repeat the command with the remedy's options. They are inserted before any `--`, and
  * replace an earlier value of the same option.
  */
-function adviceOf({ lead, options }: Remedy, { args, isPiped }: ImportRun): string {
-  const incompatible: readonly string[] = options.includes('--raw') ? EXPORT_FLAGS : [];
+function adviceOf({ lead, options }: Remedy, { args, isPiped, needsResume }: ImportRun): string {
+  const incompatible: readonly string[] = ['--resume', ...(options.includes('--raw') ? EXPORT_FLAGS : [])];
+  // Under a new prefix, the events that the log has would be those of yet another file.
+  const resume = needsResume && !options.includes('--id-prefix') ? ['--resume'] : [];
   const [replaced] = options.length === 2 ? options : [];
   const isReplaced = (arg: string, at: number): boolean =>
     replaced !== undefined && (arg.split('=')[0] === replaced || args[at - 1] === replaced);
@@ -70,6 +82,6 @@ function adviceOf({ lead, options }: Remedy, { args, isPiped }: ImportRun): stri
   return rerunAdvice({
     lead: `${lead}, ${isPiped ? 'pipe the same input to' : 'run'}`,
     command: 'rlog import',
-    args: [...kept.slice(0, end), ...options, ...kept.slice(end)],
+    args: [...kept.slice(0, end), ...options, ...resume, ...kept.slice(end)],
   });
 }

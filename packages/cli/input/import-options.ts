@@ -31,6 +31,7 @@ export const IMPORT_PROGRAM = defineProgram({
     },
     '--type': { ...FIELD_OPTIONS['--type'], help: 'with --raw: the type of the events that have no type field' },
     '--id-prefix': selector('TEXT', 'with --raw: begin each id with this text, to keep sources apart', textField(null)),
+    '--resume': flag('with --raw: the events that the log already has are from this same file; add the rest'),
     ...STREAM_OPTIONS,
     '--drop-unknown': flag('omit the members that an entry cannot keep, and name them'),
     '--drop-positions': flag(
@@ -52,7 +53,8 @@ an event's id is a hash of the input up to that event. An input with an array be
 values needs --keep-arrays or --split-arrays.
 
 The import stops at the first entry that is bad or cannot be stored unchanged. Entries are
-deduplicated by id, so running an interrupted import again completes it.
+deduplicated by id, so running an interrupted import again completes it. With hashed ids that needs
+--resume, because another file could begin with the same events. Such a file needs its own --id-prefix.
 
 Examples:
   rlog import log.ndjson --w majority
@@ -90,7 +92,7 @@ export function mappingIn(values: ImportValues): Mapping | null {
   const sampleId = idPrefix + 'x'.repeat(shortestSuffixLength);
   const fault = idFault(sampleId);
   if (fault !== null) throw new WrongUse(`an id with this --id-prefix ${fault}`);
-  return { paths, fixed, idPrefix };
+  return { paths, fixed, idPrefix, resumes: values['--resume'] };
 }
 
 /**

@@ -18,16 +18,11 @@ export interface Deviations {
   readonly typeFallbacks: number;
   /** The options that rename or skip a stream which the input does not have. */
   readonly unusedOptions: readonly string[];
-  /** Whether the repeated events may belong to another file (shared-beginning.ts). */
-  readonly mayBeOtherFile: boolean;
 }
-
-const OTHER_FILE =
-  'The log has trimmed or erased entries, so it cannot tell whether the skipped events came from this file. If another file began with the same events, this file needed its own --id-prefix.';
 
 export function reportImport(
   { entries, repeated, last }: Produced,
-  { bookkeeping, unusedOptions, mayBeOtherFile, ...counts }: Deviations,
+  { bookkeeping, unusedOptions, ...counts }: Deviations,
   { host, output }: Local,
 ): Promise<void> {
   const { skipped, withoutTime, streamFallbacks, typeFallbacks } = counts;
@@ -48,7 +43,6 @@ export function reportImport(
   // does not.
   if (repeated > 0 && !host.isTerminal && !output.isJson)
     host.printToStderr(`Skipped ${entryCount(repeated)} that the log already had, by id; added ${entries - repeated}.`);
-  if (mayBeOtherFile) host.printToStderr(OTHER_FILE);
   const added = `${entries - repeated} new and ${repeated} already in the log, up to entry ${last}.`;
   return output.row(
     { entries, repeated, last, ...Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0)) },

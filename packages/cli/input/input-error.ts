@@ -18,3 +18,6 @@ export class InputError extends RlogError {
     super(`line ${line} ${fault}`, false);
   }
 }
+
+/** An input that begins like an earlier one (shared-beginning.ts). The import has added nothing of it. */
+export class AmbiguousInput extends InputError {}

@@ -24,7 +24,7 @@ import { interrupted } from '../io/interrupt';
 import { EXIT, exitCodeOf, lineOf, messageOf } from '../io/outcome';
 import { entryCount, inOneLine } from '../io/output';
 import type { Batches } from './batches';
-import { InputError } from './input-error';
+import { AmbiguousInput, InputError } from './input-error';
 
 /**
  * The limits on the entries that await an answer, and on their length in characters. The input pauses at
@@ -329,9 +329,11 @@ class Producer {
       const count = entries === 1 ? '1 entry was' : `${entries} entries were`;
       const doubtful = line === this.lastDoubtfulLine ? `line ${line}` : `lines ${line} to ${this.lastDoubtfulLine}`;
       const rest = isPrefixKnown ? 'and the input stopped there' : `and ${doubtful} may be in the log too`;
-      const state = isLostInFailover
+      const progress = isLostInFailover
         ? `${count} acknowledged, but a failover lost the last of them; --w majority prevents that.`
         : `${count} stored, ${rest}.`;
+      // The entries that were counted before an ambiguity are repeats, which may be those of another file.
+      const state = error instanceof AmbiguousInput ? 'nothing new was stored.' : progress;
       // The message normally names the line that the master blames. With `ids-known` the master lists the
       // lines that the log already has, so the message names the first line of the atomic append instead.
       const blamedLine = isRefusal(error, 'ids-known') || !isPrefixKnown ? line : (namedLines[0] ?? line);

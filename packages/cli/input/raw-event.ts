@@ -38,6 +38,8 @@ export interface Mapping {
    */
   readonly fixed: { readonly stream?: string; readonly type?: string };
   readonly idPrefix: string;
+  /** Whether the user has said that the events which the log has are from this same input (`--resume`). */
+  readonly resumes: boolean;
 }
 
 export interface EventText extends Line {

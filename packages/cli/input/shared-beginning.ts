@@ -1,14 +1,19 @@
 /**
- * Stops `rlog import --raw` if its input begins like an input that the log has, and then differs from it. An
- * id is a hash of the input up to its event (raw-event.ts), so the log would skip the shared events as
- * repeats, although they belong to another file.
+ * Stops `rlog import --raw` if its input begins like an input that the log has, and is not that same input.
+ * An id is a hash of the input up to its event (raw-event.ts), so the log would skip the shared events as
+ * repeats, although they may belong to another file.
  *
  *     stored   a ── b ── c
- *     input    a ── b ── d      d is the first new event, and c is its *rival*
+ *     input    a ── b ── d         d is the first new event, and c is its *rival*: always stopped
+ *     input    a ── b ── c ── d    longer: stopped without --resume
+ *     input    a ── b              shorter, and c is the rival of its end: stopped without --resume
+ *     input    a ── b ── c         an exact repeat: accepted
+ *
+ * A longer or shorter input may be the same file at another time, or another file. Only the user knows which.
  *
  * Events that the log has pass on at once, because appending them stores nothing. Before the first new event
- * passes, the log is searched for a rival: an entry whose id is the hash of the same beginning and of its own
- * message. A repeated, resumed or extended input has no rival.
+ * passes, or at the end of an input without one, the log is searched for a rival: an entry whose id is the
+ * hash of the same beginning and of its own message.
  *
  * Other writers may have appended between two events of an import, and an import may have been resumed much
  * later. So the search covers all entries after the last shared event.
@@ -19,11 +24,10 @@ import type { RlogClient } from '#client/client';
 import { isRefusal } from '#client/errors';
 import { VALUES_MAX } from '#client/read/filter';
 import type { ReadOptions } from '#client/read/read';
-import { isErased } from '#protocol/entry';
 import type { Context } from '../command-line/command';
 import { entryCount } from '../io/output';
 import { type Batches, listed } from './batches';
-import { InputError } from './input-error';
+import { AmbiguousInput, type Remedy } from './input-error';
 import { HASHED_ID_LENGTH, hashAfter, type Mapping, type RawEntry } from './raw-event';
 import { SKIPPED } from './stream-names';
 
@@ -31,9 +35,12 @@ const PROGRESS_ENTRIES = 10_000;
 
 type Mode = { readonly linearizable: true } | { readonly committed: false; readonly minSeq: number };
 
+/** A place in the input: the hash of all before it, and the id of its event, which is '' at the end. */
+type Place = Pick<RawEntry, 'id' | 'previousHash'>;
+
 export class SharedBeginning {
-  /** Whether the search has met trimmed, erased or unreadable entries, which may have been a rival. */
-  isUncertain = false;
+  /** Whether a new event has been passed on. */
+  private hasPassed = false;
   /** The seq after the last event that the log is known to have, or null if it has none of the events. */
   private searchFrom: number | null = null;
   /** The event after the last event that the log is known to have. It may be of a skipped stream. */
@@ -51,13 +58,23 @@ export class SharedBeginning {
     this.log = context.connect(context.urls, context.bulkRetryMs);
   }
 
-  /** @throws InputError in place of the batch with the first new event, if that event has a rival */
+  /**
+   * Whether the events that the log has are known to be from this input, so that a rerun may skip them. That
+   * is so if the user has said it, or if this run has passed on a new event.
+   */
+  get isOwn(): boolean {
+    return this.mapping.resumes || this.hasPassed;
+  }
+
+  /** @throws AmbiguousInput in place of the batch with the first new event, or after the last batch */
   async *checked(input: Batches<RawEntry>): Batches<RawEntry> {
-    let hasPassed = false;
+    let last: RawEntry | undefined;
     for await (const batch of listed(input)) {
-      if (!hasPassed) hasPassed = await this.check(batch);
+      if (!this.hasPassed) this.hasPassed = await this.check(batch);
+      last = batch.at(-1) ?? last;
       yield batch;
     }
+    if (!this.isOwn && last !== undefined) await this.checkEnd(last);
   }
 
   /** Returns whether the batch has a new event, so that no later batch needs a check. */
@@ -71,16 +88,30 @@ export class SharedBeginning {
     if (firstNew === undefined) return false;
     if (this.searchFrom === null) return true;
     const rival = await this.rivalOf([...new Set([this.successor ?? firstNew, firstNew])], this.searchFrom);
-    if (rival === null) return true;
-    // The suggested prefix depends only on the input, so that the advice is the same in every run.
-    const prefix = `${createHash('sha256').update(firstNew.id).digest('hex').slice(0, 8)}-`;
-    throw new InputError(
+    if (rival !== null)
+      throw new AmbiguousInput(
+        firstNew.line,
+        `differs from entry ${rival.seq}, which an earlier import stored after the same beginning. The log would skip the events before this line as repeats`,
+        asOtherFile('If you have edited a stored event, undo that', firstNew.id),
+      );
+    if (this.mapping.resumes) return true;
+    throw new AmbiguousInput(
       firstNew.line,
-      `differs from entry ${rival.seq}, which an earlier import stored after the same beginning. The log would skip the events before this line as repeats, so nothing new was added`,
-      {
-        lead: 'If you have edited a stored event, undo that. If this is another file, it needs its own --id-prefix. To store all its events',
-        options: ['--id-prefix', prefix],
-      },
+      'is new, but the log has events like those before it from an earlier import, and would skip them as repeats',
+      asOtherFile('If this is the same file, which has grown or was imported in part, add --resume', firstNew.id),
+    );
+  }
+
+  /** Checks that an input without a new event is not just the beginning of a longer one. */
+  private async checkEnd(last: RawEntry): Promise<void> {
+    if (this.searchFrom === null) return;
+    const end = { id: '', previousHash: last.id.slice(this.mapping.idPrefix.length) };
+    const rival = await this.rivalOf([end, this.successor ?? end], this.searchFrom);
+    if (rival === null) return;
+    throw new AmbiguousInput(
+      last.line,
+      `ends the input, but an earlier import stored entry ${rival.seq} after the same beginning. The log would skip all events as repeats`,
+      asOtherFile('If this is a part of the same file, nothing is missing, and --resume accepts it', `${last.id} end`),
     );
   }
 
@@ -125,7 +156,7 @@ export class SharedBeginning {
    * Returns a rival of any of the events, or null if none is found.
    * @param selection narrows the search to what the token may read
    */
-  private async rivalOf(events: readonly RawEntry[], from: number, selection: ReadOptions = {}): Promise<Entry | null> {
+  private async rivalOf(events: readonly Place[], from: number, selection: ReadOptions = {}): Promise<Entry | null> {
     const { paths, fixed, idPrefix } = this.mapping;
     // A stream that is fixed for all events seeds the hashes, so a rival is in the same stream.
     const stream = paths.stream === undefined ? fixed.stream : undefined;
@@ -136,16 +167,13 @@ export class SharedBeginning {
         if (count % PROGRESS_ENTRIES === 0) this.context.host.progress(`${entryCount(count)} compared with the input`);
         if (entry.id.length !== idPrefix.length + HASHED_ID_LENGTH || !entry.id.startsWith(idPrefix)) continue;
         const hash = entry.id.slice(idPrefix.length);
-        if (isErased(entry)) this.isUncertain = true;
         if (events.some(({ id, previousHash }) => id !== entry.id && hash === hashAfter(previousHash, entry.message)))
           return entry;
       }
       return null;
     } catch (error) {
-      if (isRefusal(error, 'trimmed') && Number(error.problem.first) > from) {
-        this.isUncertain = true;
+      if (isRefusal(error, 'trimmed') && Number(error.problem.first) > from)
         return this.rivalOf(events, Number(error.problem.first), selection);
-      }
       if (!isRefusal(error, 'not-permitted') || selection.prefix !== undefined) throw error;
       return this.rivalWithin(prefixesIn(error.problem.detail), events, from);
     }
@@ -153,10 +181,9 @@ export class SharedBeginning {
 
   private async rivalWithin(
     prefixes: readonly string[],
-    events: readonly RawEntry[],
+    events: readonly Place[],
     from: number,
   ): Promise<Entry | null> {
-    this.isUncertain ||= prefixes.length === 0;
     for (let at = 0; at < prefixes.length; at += VALUES_MAX) {
       const rival = await this.rivalOf(events, from, { prefix: prefixes.slice(at, at + VALUES_MAX) });
       if (rival !== null) return rival;
@@ -177,4 +204,16 @@ function modeAt({ role, status, head }: Health): Mode {
 /** Returns the prefixes that the caller's grant may read. A node lists them when it refuses a wider read. */
 function prefixesIn(detail: string = ''): string[] {
   return JSON.parse(/within (\[.*\])$/.exec(detail)?.[1] ?? '[]') as string[];
+}
+
+/**
+ * Returns the remedy for an input that is another file.
+ * @param otherwise the sentence that says what to do if it is the same file
+ * @param seed a text that depends only on the input, so that every run suggests the same prefix
+ */
+function asOtherFile(otherwise: string, seed: string): Remedy {
+  return {
+    lead: `${otherwise}. If this is another file, it needs its own --id-prefix. To store all its events`,
+    options: ['--id-prefix', `${createHash('sha256').update(seed).digest('hex').slice(0, 8)}-`],
+  };
 }

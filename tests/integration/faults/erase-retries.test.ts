@@ -82,7 +82,7 @@ it('an import skips erased entries and adds the new ones', async () => {
   };
   expect(await counts(exported.slice(0, 2))).toEqual({ entries: 2, repeated: 2, last: 2 });
   expect(await counts(exported)).toEqual({ entries: 7, repeated: 7, last: 7 });
-  expect(await counts([...EVENTS, '{"of":"user"}'], ...RAW)).toEqual({ entries: 5, repeated: 4, last: 8 });
+  expect(await counts([...EVENTS, '{"of":"user"}'], ...RAW, '--resume')).toEqual({ entries: 5, repeated: 4, last: 8 });
   expect(filesWith(cluster.dataDirOf('old'), SECRET)).not.toEqual([]);
   expect(filesWith(cluster.dataDirOf('master'), SECRET)).toEqual([]);
 });

@@ -42,8 +42,8 @@ describe('the advice for an id that the log has with other content', () => {
 
   it.each([
     ['--id-field n', 'use the same field options', 2],
-    ['--raw', 'Use the same field options', 2],
-    ['--raw', 'use the same options', 3],
+    ['--raw --resume', 'Use the same field options', 2],
+    ['--raw --resume', 'use the same options', 3],
   ])('continues an earlier import with %s after "%s"', async (options, advice, firstKept) => {
     await imported(ndjson(SECOND), options);
     await log.append('other', { w: 'majority' });
@@ -95,14 +95,14 @@ describe('the advice for an entry that is too large', () => {
   ])('completes the import with %j after "%s"', async (options, advice, limits) => {
     expect(await imported(INPUT, options)).toMatchObject(refusal(advice));
     const raised = await serveMaster(master.node, { defaultWriteConcern: 1, ...limits });
-    const args = ['import', FILE, '--json', '--url', raised.url, ...options.split(' ').filter(Boolean)];
+    const args = ['import', FILE, '--json', '--resume', '--url', raised.url, ...options.split(' ').filter(Boolean)];
     const { code, out } = await runRlog(args, {}).finally(() => raised.stop());
     expect([code, out]).toEqual([0, '{"entries":3,"repeated":1,"last":3}\n']);
   });
 
   it('completes the import without that event', async () => {
     expect(await imported(INPUT, '--raw')).toMatchObject(refusal(/line 2: .*remove that event/));
-    const { out } = await imported(INPUT.replace(ndjson(LARGE), ''), '--raw --json');
+    const { out } = await imported(INPUT.replace(ndjson(LARGE), ''), '--raw --json --resume');
     expect(JSON.parse(out)).toEqual({ entries: 2, repeated: 1, last: 2 });
   });
 });
@@ -112,10 +112,10 @@ describe.each([['append'], ['import', '--raw']].map((args) => [args]))('the advi
   const piped = (bytes) => rlog(args, { input: Readable.from([bytes]) });
   const shell = (command, input) => execFileSync('sh', ['-c', command], { input });
 
-  /** `rlog append` resumes by the command in its error, and `rlog import` is run again. */
+  /** `rlog append` resumes by the command in its error, and `rlog import` is run again with `--resume`. */
   function resumed(refused, bytes) {
     writeFileSync(FILE, bytes);
-    return args[0] === 'append' ? follow(refused) : piped(bytes);
+    return args[0] === 'append' ? follow(refused) : rlog([...args, '--resume'], { input: Readable.from([bytes]) });
   }
 
   it.each([

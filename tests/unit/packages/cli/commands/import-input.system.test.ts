@@ -115,7 +115,7 @@ describe('foreign events', () => {
     ])('until %s decides, and are then stored once', async (option, expected) => {
       expect(await imported(content, '--raw')).toMatchObject(refusal(`line ${line} .*ambiguous.*${option}`));
       expect(await messages()).toEqual(before);
-      expect(await imported(content, `--raw ${option}`)).toMatchObject({ code: 0 });
+      expect(await imported(content, `--raw ${option} --resume`)).toMatchObject({ code: 0 });
       expect(await messages()).toEqual(expected);
     });
   });
@@ -142,7 +142,7 @@ describe('foreign events', () => {
     const same = '{"s":"a"}';
     const refused = await imported(`${same}\n${same}\n${bad}\n${same}`, '--stream-field s');
     expect(refused).toMatchObject(refusal(`line 3 ${cause}.*; 2 entries were stored`));
-    const rerun = await imported(`${same}\n${same}\n{"s":"b"}\n${same}`, '--stream-field s --json');
+    const rerun = await imported(`${same}\n${same}\n{"s":"b"}\n${same}`, '--stream-field s --json --resume');
     expect(JSON.parse(rerun.out)).toEqual({ entries: 4, repeated: 2, last: 4 });
   });
 
@@ -164,7 +164,7 @@ describe('foreign events', () => {
     interrupt.abort();
     expect(await running).toMatchObject(refusal(/2 entries were stored/));
     expect(await rlog(['trim', '2', '--yes'])).toMatchObject({ code: 0 });
-    expect(JSON.parse((await imported('[{},{},{}]', '--raw --json')).out)).toEqual({
+    expect(JSON.parse((await imported('[{},{},{}]', '--raw --json --resume')).out)).toEqual({
       entries: 3,
       repeated: 2,
       last: 3,
@@ -226,14 +226,14 @@ describe.each([
     const { out, complaints } = await imported(INPUT, `${mode} --invalid-streams skip --json`);
     expect([JSON.parse(out).skipped, await streams()]).toEqual([6, ['a', 'z']]);
     expect(complaints).toContain('Omitted 6 entries');
-    const rerun = await imported(INPUT, `${mode} --invalid-streams escape --json`);
+    const rerun = await imported(INPUT, `${mode} --invalid-streams escape --json --resume`);
     expect(JSON.parse(rerun.out)).toEqual({ entries: 8, repeated: 2, last: 8 });
   });
 
   it('are renamed or skipped by name, like valid ones', async () => {
     const options = '--rename-stream a+b=ab --rename-stream =none --rename-stream z=y --skip-stream $* --skip-stream a';
     expect(await imported(INPUT, `${mode} ${options} --skip-stream ї*`)).toMatchObject(refusal(/line 4 .*"a\/b"/));
-    await imported(INPUT, `${mode} ${options} --invalid-streams skip`);
+    await imported(INPUT, `${mode} ${options} --invalid-streams skip --resume`);
     expect(await streams()).toEqual(['ab', 'ab', 'none', 'y']);
   });
 });
