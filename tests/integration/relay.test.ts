@@ -105,7 +105,7 @@ it.each([50, ...beyondCiSample(1)])(
   async (inFlight) => {
     const [name, more] = [`new${inFlight}`, ['--in-flight', `${inFlight}`]];
     const seqs = await fill(name, 100);
-    const held = new RegExp(`entry ${seqs[0]} is unroutable.*never passed an entry.*--drop-unroutable`);
+    const held = new RegExp(`entry ${seqs[0]} is unroutable.*holds it.*--drop-unroutable`);
     const first = startRelay(name, { more });
     ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf(name))));
     await says(first, held);
@@ -118,6 +118,22 @@ it.each([50, ...beyondCiSample(1)])(
     expect(seqsOf(queue.messages)).toEqual(seqs);
   },
 );
+
+it('holds its entries after the broker has lost the exchange and its bindings', async () => {
+  const lasting = { exchange: { durable: true, autoDelete: false } };
+  const loseExchange = () => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf('amnesia')));
+  ends.push(loseExchange);
+  const before = await bind('amnesia', lasting);
+  await before.listen();
+  const relay = startRelay('amnesia', { more: ['--in-flight', '10'] });
+  await before.has(await fill('amnesia', 1));
+  await loseExchange();
+  const seqs = await fill('amnesia', 20);
+  await says(relay, `entry ${seqs[0]} is unroutable`);
+  const after = await bind('amnesia', lasting);
+  await after.listen();
+  await after.has(seqs);
+});
 
 it('a standby takes over after kill -9, and from a relay that has lost its broker', async () => {
   const [queue, proxy] = [await bind('kill'), await proxied()];
@@ -171,7 +187,7 @@ it('with many in flight, it keeps the order, and loses nothing at a queue that r
 it('holds an entry until a queue is bound, and takes another separator and a wider input', async () => {
   const write = async (type) => (await log.append('', { stream: 'held-cart:7:current', type, w: 'all' })).seq;
   const [, seq] = [await write('b'), await write('a')];
-  const more = ['--wait-for-binding', '--in-flight', '10', '--category-separator', ':', '--type', 'a'];
+  const more = ['--in-flight', '10', '--category-separator', ':', '--type', 'a'];
   const relay = startRelay('held', { more });
   await says(relay, `entry ${seq} is unroutable: no queue is bound for held-cart.a`);
   ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf('held'))));

@@ -18,7 +18,6 @@ import {
 import { streamNameFault } from '#protocol/stream';
 import { defineCommand, given, numberField } from '../command-line/command';
 import { FILTER_OPTIONS, filterIn } from '../command-line/entry-options';
-import type { PublisherSettings } from '../consumer/relay/publisher';
 import { RelayReport } from '../consumer/relay/report';
 import { EXIT, WrongUse } from '../io/outcome';
 
@@ -40,8 +39,8 @@ export const RELAY = defineCommand(
         'unconfirmed messages at a time; above 1, a refusal can change the order (1)',
         wholeNumberField({ min: 1, max: IN_FLIGHT_MAX, fallback: 1 }),
       ),
-      '--wait-for-binding': flag('hold every unroutable entry until a queue is bound for it'),
-      '--drop-unroutable': flag('drop unroutable entries even before the first delivery'),
+      '--wait-for-binding': flag('hold an unroutable entry until a queue is bound for it (the default)'),
+      '--drop-unroutable': flag('drop and report unroutable entries instead'),
       '--category-separator': option('TEXT', "what ends the category in a stream's name (-)", textField('-')),
       '--amqp': option('URL', 'broker URLs, comma-separated (AMQP_URL)', brokerUrlsField(''), { variable: 'AMQP_URL' }),
       '--amqp-file': option('FILE', 'read them from this file instead (AMQP_URL_FILE)', brokerUrlsFileField(), {
@@ -56,8 +55,8 @@ export const RELAY = defineCommand(
 name up to the separator, and "_" stands for a missing stream or type. Further relays with the same
 NAME are standbys.
 
-An entry that no queue is bound for is unroutable. A relay that has never passed an entry holds it until
-a queue is bound. After its first delivery, the relay drops and reports unroutable entries.
+An entry that no queue is bound for is unroutable. The relay holds it and all later entries until a
+queue is bound, and says so on standard error. If you bind only some keys, add --drop-unroutable.
 
 It retries through outages of the broker and the log. SIGTERM or Ctrl-C stops it with exit code 0.
 See docs/amqp.md.
@@ -72,7 +71,8 @@ Example:
     const input = { ...filterIn(values), ...start, allowWiderInput: values['--allow-wider-input'] };
     const { '--in-flight': inFlight, '--wait-for-binding': holds, '--drop-unroutable': drops } = values;
     const categorySeparator = values['--category-separator'] || '-';
-    const publishing = { inFlight, unroutable: unroutableRule({ holds, drops }), categorySeparator };
+    if (holds && drops) throw new WrongUse('--wait-for-binding and --drop-unroutable are mutually exclusive');
+    const publishing = { inFlight, dropsUnroutable: drops, categorySeparator };
     const fault = streamNameFault(name);
     if (fault !== null) throw new WrongUse(`the name of a relay ${fault}`);
     // A relay stores its position in the stream of its own name.
@@ -89,18 +89,18 @@ Example:
       const relay = new Relay({ name, exchange, input, ...publishing, ...broker }, context, report, signal);
       await relay.run().finally(() => report.sayDropped());
     });
-    const { published, unroutable, last } = report.counts;
-    const cells = [`${published} published`, `${unroutable} unroutable`, `up to ${last}`];
-    await context.output.row(report.counts, cells, `Stopped: ${published} published, ${unroutable} unroutable.`);
+    const { counts, held } = report;
+    const totals = [`${counts.published} published`, `${counts.unroutable} unroutable`];
+    const holding = held === null ? [] : [`held at ${held}`];
+    const sentence = `Stopped: ${[...totals, ...holding].join(', ')}.`;
+    await context.output.row(
+      { ...counts, ...given({ held }) },
+      [...totals, `up to ${counts.last}`, ...holding],
+      sentence,
+    );
     return EXIT.done;
   },
 );
-
-function unroutableRule({ holds, drops }: Record<'holds' | 'drops', boolean>): PublisherSettings['unroutable'] {
-  if (holds && drops) throw new WrongUse('--wait-for-binding and --drop-unroutable are mutually exclusive');
-  if (holds) return 'hold';
-  return drops ? 'drop' : 'hold-first';
-}
 
 function checkCertificates(file: string): void {
   try {

@@ -5,9 +5,8 @@
  * With more than one message in flight, a full queue can refuse one message and accept the next. The retried
  * message then arrives in that queue out of order.
  *
- * By default, an unroutable entry counts as refused until the relay has passed its first entry (history.ts).
- * A new relay declares its exchange, so it would otherwise drop its whole backlog before a queue can be
- * bound.
+ * An unroutable entry counts as refused, unless the relay is told to drop it. The broker cannot tell a key
+ * that nobody wants from one whose queue is not bound yet, or whose binding was lost.
  *
  * The publisher outlives the links and consumers that relay.ts creates. After an outage it can therefore
  * continue a batch without repeating the entries that were confirmed.
@@ -17,7 +16,6 @@ import type { Position } from '#client/position';
 import { pause } from '#client/transport/retries';
 import type { ExchangeLink, Published } from './exchange-link';
 import { publishError } from './faults';
-import type { History } from './history';
 import { publicationOf } from './publication';
 import type { RelayReport } from './report';
 
@@ -26,31 +24,10 @@ export const RETRY_MS = { first: 250, max: 5_000 };
 
 export interface PublisherSettings {
   readonly inFlight: number;
-  /**
-   * What happens to an entry that no queue is bound for. To hold it is to retry it until a queue is bound.
-   * `hold-first` holds it only if the relay has never passed an entry.
-   */
-  readonly unroutable: 'hold' | 'hold-first' | 'drop';
+  /** Whether an entry that no queue is bound for is dropped. Otherwise it is retried until a queue is bound. */
+  readonly dropsUnroutable: boolean;
   readonly categorySeparator: string;
 }
-
-/** The questions that the publisher asks the log about the relay's own stream. */
-export interface RelayPast {
-  /**
-   * Resolves with true if an operator has rewound the relay. An interrupted batch is then repeated from its
-   * beginning.
-   */
-  isRewound(): Promise<boolean>;
-  history(): Promise<History>;
-}
-
-const HOLD_REMEDY = 'so it holds this one. Bind a queue, or start the relay with --drop-unroutable.';
-/** The end of the notice about an entry that `hold-first` holds, or null if the entry is dropped. */
-const WHY_HELD: Readonly<Record<History, string | null>> = {
-  passed: null,
-  never: `. This relay has never passed an entry, ${HOLD_REMEDY}`,
-  unknown: `. The log no longer shows whether this relay has ever passed an entry, ${HOLD_REMEDY}`,
-};
 
 /** A message that has been sent, and whose confirm has yet to be processed. */
 interface Flight {
@@ -92,29 +69,33 @@ export class Publisher {
    * retries instead of throwing. Yielding to a standby relay would not help, because the queue would refuse
    * that relay too.
    * @param abandoned aborts when the consumer gives up on the batch
+   * @param isRewound resolves with true if an operator has rewound the relay. An interrupted batch is then
+   * repeated from its beginning.
    */
-  async publish(batch: readonly Entry[], link: ExchangeLink, abandoned: AbortSignal, past: RelayPast): Promise<void> {
+  async publish(
+    batch: readonly Entry[],
+    link: ExchangeLink,
+    abandoned: AbortSignal,
+    isRewound: () => Promise<boolean>,
+  ): Promise<void> {
     const { settings, report } = this;
-    const isResumed = batch[0]?.seq === this.unfinishedBatchSeq && !(await past.isRewound());
+    const isResumed = batch[0]?.seq === this.unfinishedBatchSeq && !(await isRewound());
     const publishedSeq = isResumed ? (this.last?.seq ?? 0) : 0;
     if (publishedSeq === 0) this.unfinishedBatchSeq = undefined;
     const entries = batch.filter(({ seq }) => seq > publishedSeq);
     const flights: Flight[] = [];
-    // The history is read at most once for each batch. Only the active instance can change it.
-    let history: Promise<History> | undefined;
-    const readHistory = (): Promise<History> => (history ??= past.history());
     for (let done = 0, window = settings.inFlight; done < entries.length;) {
+      report.released();
       abandoned.throwIfAborted();
       const isSuspect = (entries[done] as Entry).seq <= this.suspectSeq;
-      // The first entry goes alone, because it may be held. Later entries would overtake it if a queue is
-      // bound only for their keys, or becomes bound while they are in flight.
-      const isFirst = this.last === undefined;
+      // At the start and after an outage, the exchange may lack its bindings. The first entry then goes alone,
+      // because later entries would overtake it if a queue becomes bound while they are in flight.
+      const isFirst = this.last === undefined || this.failures > 0;
       const end = done + (isSuspect || isFirst ? 1 : window);
       for (const entry of entries.slice(done + flights.length, end)) flights.push(this.send(entry, link));
       const { entry, routingKey } = flights[0] as Flight;
       const outcome = await this.takeOldest(flights);
-      const whyHeld = outcome === 'unroutable' ? await this.whyHeld(readHistory) : null;
-      if (outcome !== 'nacked' && whyHeld === null) {
+      if (outcome === 'routed' || (outcome === 'unroutable' && settings.dropsUnroutable)) {
         const { seq, id } = entry;
         this.unfinishedBatchSeq = batch[0]?.seq;
         this.last = { seq, id };
@@ -128,10 +109,7 @@ export class Publisher {
       // restarts at one message, and grows with each confirm.
       await Promise.allSettled(flights.splice(0).map((flight) => flight.outcome));
       window = 1;
-      const unbound = `entry ${entry.seq} is unroutable: no queue is bound for ${routingKey}${whyHeld}`;
-      report.outage(
-        outcome === 'nacked' ? `a queue refuses entry ${entry.seq}, because it is full or unavailable` : unbound,
-      );
+      report.refused(entry.seq, outcome === 'unroutable' ? routingKey : null);
       await this.backOff();
       this.interrupt.throwIfAborted();
     }
@@ -142,13 +120,6 @@ export class Publisher {
     const delayMs = Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** this.failures);
     this.failures += 1;
     return pause(delayMs, this.interrupt);
-  }
-
-  /** Returns null if an unroutable entry is to be dropped, and otherwise the end of the notice about it. */
-  private async whyHeld(readHistory: () => Promise<History>): Promise<string | null> {
-    const { unroutable } = this.settings;
-    if (unroutable === 'hold') return '';
-    return unroutable === 'drop' || this.last !== undefined ? null : WHY_HELD[await readHistory()];
   }
 
   private send(entry: Entry, link: ExchangeLink): Flight {

@@ -21,7 +21,6 @@ import { withoutAdvice } from '#client/read/consistency';
 import { whenAborted } from '#client/transport/shared-aborts';
 import { ExchangeLink } from './exchange-link';
 import { fatalError, isOutage } from './faults';
-import { historyOf } from './history';
 import { Publisher, type PublisherSettings, RETRY_MS } from './publisher';
 import type { RelayReport } from './report';
 
@@ -93,7 +92,7 @@ export class Relay {
    */
   private async consume(link: ExchangeLink): Promise<void> {
     const { name, exchange, input, brokers, inFlight } = this.settings;
-    const { log, urls, connect, bulkRetryMs } = this.context;
+    const { urls, connect, bulkRetryMs } = this.context;
     await this.checkLog();
     this.interrupt.throwIfAborted();
     link.broken.throwIfAborted();
@@ -109,10 +108,7 @@ export class Relay {
       onWarning: (warning: string) => this.report.say(`The ${warning}.`),
     };
     const consumer = connect(urls, bulkRetryMs).consume(name, options, (entries, { signal }) =>
-      this.publisher.publish(entries, link, signal, {
-        isRewound: () => this.isRewound(signal),
-        history: () => historyOf(log, name, AbortSignal.any([signal, this.interrupt])),
-      }),
+      this.publisher.publish(entries, link, signal, () => this.isRewound(signal)),
     );
     const stop = (): void => void consumer.stop().catch(() => undefined);
     const watches = [this.interrupt, link.broken].map((signal) => whenAborted(signal, stop));

@@ -14,6 +14,8 @@ export class RelayReport {
    * confirmed message (0 if there is none).
    */
   readonly counts = { published: 0, unroutable: 0, last: 0 };
+  /** The seq of the entry that the broker has refused and the relay retries, or null if there is none. */
+  held: number | null = null;
   /**
    * The unroutable entries that no notice has reported yet, or null if there are none. `key` is the routing
    * key of the last one.
@@ -50,6 +52,25 @@ export class RelayReport {
   }
 
   /**
+   * Reports an entry that the broker has refused, and that the relay holds.
+   * @param unroutableKey the routing key if no queue is bound for it, and null if a queue has refused the entry
+   */
+  refused(seq: number, unroutableKey: string | null): void {
+    this.held = seq;
+    const remedy = 'Bind a queue, or start the relay with --drop-unroutable.';
+    this.outage(
+      unroutableKey === null
+        ? `a queue refuses entry ${seq}, because it is full or unavailable`
+        : `entry ${seq} is unroutable: no queue is bound for ${unroutableKey}. The relay holds it and all later entries. ${remedy}`,
+    );
+  }
+
+  /** Notes that no entry is held any more, because the relay sends it again or has given up its batch. */
+  released(): void {
+    this.held = null;
+  }
+
+  /**
    * Counts a confirmed message.
    * @param unroutableKey the routing key if no queue was bound for it, and null otherwise
    */
@@ -81,7 +102,7 @@ export class RelayReport {
       count === 1
         ? `Entry ${first} is unroutable and was`
         : `${count} entries from ${first} to ${last} are unroutable and were`;
-    const remedy = 'To publish again, use rlog consumer rewind; to hold such entries, --wait-for-binding.';
+    const remedy = 'To publish again, use rlog consumer rewind; to hold such entries, omit --drop-unroutable.';
     this.say(`${which} dropped (${this.counts.unroutable} so far): no queue is bound for ${key}. ${remedy}`);
     this.dropped = null;
     this.dropTimer = setTimeout(() => this.sayDropped(), REPEAT_MS).unref();

@@ -1,16 +1,22 @@
 /** What `rlog relay` does with unroutable entries, against a master in this process and a fake exchange. */
+import { AmqpError } from '#amqp/error';
+import { eventually } from '#tests/support/eventually';
 import { TEAMS } from '#tests/support/grants';
 import { trimmableStore } from '#tests/support/http/lone-master';
 import { type SharedLog, startSharedLog } from '#tests/support/http/shared-log';
 import { runRlog } from '#tests/support/run-rlog';
 
 let mockPublish: (seq: number, routingKey: string) => string;
+let mockBreak: (error: Error) => void;
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
 jest.mock('#cli/consumer/relay/exchange-link', () => ({
   ExchangeLink: class {
-    broken = new AbortController().signal;
-    open = async () => undefined;
+    breaker = new AbortController();
+    broken = this.breaker.signal;
+    open = async () => {
+      mockBreak = (error) => this.breaker.abort(error);
+    };
     close = async () => undefined;
     publish = async ({ seq, routingKey }) => mockPublish(seq, routingKey);
   },
@@ -50,92 +56,70 @@ async function relayed(more = '') {
   return { ...result, sent, last };
 }
 
-async function expectHeld(seq, more = '', why = 'This relay has never passed an entry') {
+async function expectHeld(seq, more = '') {
   const { sent, complaints } = await relayed(more);
-  expect(sent).toEqual([seq, seq]);
-  expect(complaints).toMatch(new RegExp(`entry ${seq} is unroutable.*${why}.*--drop-unroutable`));
+  expect(sent.slice(-2)).toEqual([seq, seq]);
+  expect(complaints).toMatch(new RegExp(`entry ${seq} is unroutable.*holds.*Bind a queue.*--drop-unroutable`));
   expect(await position()).toBeLessThan(seq);
-}
-
-async function expectDropped(seq, more = '') {
-  const { complaints, last } = await relayed(more);
-  expect(complaints).toMatch(`Entry ${seq} is unroutable and was dropped`);
-  expect(await position()).toBeGreaterThanOrEqual(last);
-}
-
-/** Runs a relay that has nothing to publish, until it has stored a position at or after `seq`. */
-async function idle(seq, more = '') {
-  const interrupt = new AbortController();
-  const running = rlog(`${RELAY} ${more}`.trim(), { signal: interrupt.signal });
-  for await (const { entry } of log.clientOf('api').tail({ stream: NAME })) if (entry?.position >= seq) break;
-  interrupt.abort();
-  expect(await running).toMatchObject({ code: 0 });
+  return sent;
 }
 
 it('a new relay holds its first entry, also after a restart, and lets no bound entry overtake it', async () => {
   const seq = await write('other');
-  await expectHeld(seq, '--in-flight 10');
-  await expectHeld(seq, '--in-flight 10 --json');
+  expect(await expectHeld(seq, '--in-flight 10')).toEqual([seq, seq]);
+  expect(await expectHeld(seq, '--in-flight 10 --json')).toEqual([seq, seq]);
 });
 
-it('it drops after its first delivery: at once, after a restart, and after a rewind', async () => {
+it.each(['', '--wait-for-binding'])('with "%s" it holds after a delivery, and after a restart', async (more) => {
+  await relayed();
   await write('bound');
-  await expectDropped(await write('other'));
   const seq = await write('other');
-  await expectDropped(seq);
-  expect(await rlog(`consumer rewind ${NAME} --to ${seq - 1} --yes`)).toMatchObject({ code: 0 });
-  await expectDropped(seq);
+  await expectHeld(seq, more);
+  await expectHeld(seq, more);
 });
 
-it('it drops after a rewind to the start', async () => {
+it('a held entry shows in the lag, and in the last line', async () => {
+  await relayed();
   const seq = await write('other');
-  await expectDropped(seq, '--drop-unroutable');
+  expect((await relayed()).out).toMatch(`held at ${seq}`);
+  expect(JSON.parse((await relayed('--json')).out)).toEqual({ published: 0, unroutable: 0, last: 0, held: seq });
+  expect(await log.clientOf('api').consumers()).toMatchObject([{ name: NAME, lag: 3, lagExact: true }]);
+});
+
+it('after an outage that has removed the bindings, no later entry overtakes the held one', async () => {
+  const first = await write('bound');
+  const interrupt = new AbortController();
+  const delivered = [];
+  let refusals = 0;
+  mockPublish = (seq) => {
+    if (seq === first) mockBreak(new AmqpError('the connection is lost', { code: 'closed' }));
+    // The reader binds again just after the relay's first attempt.
+    else if (refusals++ === 0) return 'unroutable';
+    if (delivered.push(seq) === 4) setImmediate(() => interrupt.abort());
+    return 'routed';
+  };
+  const running = rlog(`${RELAY} --in-flight 10`, { signal: interrupt.signal });
+  await eventually('it has published', () => expect(delivered).toEqual([first]));
+  const line = { stream: 'orders.order-1', message: 'm' };
+  const { last } = await log.clientOf('orders').appendMany([line, line, line]);
+  const { out } = await running;
+  expect(delivered).toEqual([first, last - 2, last - 1, last]);
+  expect(out).not.toMatch('held');
+});
+
+it('--drop-unroutable drops and reports, and a rewind without it holds the entry again', async () => {
+  const seq = await write('other');
+  const { complaints, last } = await relayed('--drop-unroutable');
+  expect(complaints).toMatch(`Entry ${seq} is unroutable and was dropped`);
+  expect(await position()).toBeGreaterThanOrEqual(last);
   expect(await rlog(`consumer rewind ${NAME} --yes`)).toMatchObject({ code: 0 });
-  await expectDropped(seq);
+  await expectHeld(seq);
 });
 
-it('entries outside its input do not count as passed', async () => {
-  await idle(await write('bound', 'orders.cart-1'));
-  await expectHeld(await write('other'));
-});
-
-it('nor do those of a wider input, which it has skipped', async () => {
-  await idle(await write('bound'), '--type rare');
-  await expectHeld(await write('other'), '--allow-wider-input');
-});
-
-it('nor do those that --start-at has skipped', async () => {
-  await idle(await write('bound'), '--start-at now');
-  await expectHeld(await write('other'));
-});
-
-it('nor do those that --from has skipped', async () => {
+it('--from skips a held entry', async () => {
   const [first, second] = [await write('other'), await write('other')];
   await expectHeld(first);
   await expectHeld(second, `--from ${second}`);
-  await expectHeld(second);
-});
-
-it('it drops if a trim has left a passed entry, but not the start of that turn', async () => {
-  const interrupt = new AbortController();
-  const running = rlog(RELAY, { signal: interrupt.signal });
-  const positions = log.clientOf('api').tail({ stream: NAME });
-  mockPublish = () => 'routed';
-  let passed: number | undefined;
-  for await (const { entry } of positions) {
-    if (entry?.position >= passed) break;
-    if (entry !== undefined) passed ??= await write('bound');
-  }
-  interrupt.abort();
-  await running;
-  await log.ask('api', 'POST /log/trim', { before: passed });
-  await expectDropped(await write('other'));
-});
-
-it('it holds, and says that it cannot know, if a trim has removed all that it has passed', async () => {
-  const { last } = await relayed();
-  await log.ask('api', 'POST /log/trim', { before: last + 1 });
-  await expectHeld(await write('other'), '', 'The log no longer shows whether');
 });
 
 it('--wait-for-binding and --drop-unroutable exclude each other', async () => {
