@@ -1,6 +1,6 @@
 /** Turns a schema, or a schema for each type of event, into one function that parses a value. */
 import { argumentError } from '../options';
-import { type Awaitable, isThenable } from './awaitable';
+import { type Awaitable, isThenable, settle } from './awaitable';
 
 /**
  * One problem that a Standard Schema has found in a value. `path` leads to the member that has the problem.
@@ -30,7 +30,8 @@ export interface StandardSchema<Value = unknown, Input = Value> {
 
 /**
  * A check for the values of entries: a Standard Schema, or a function that returns the parsed value and
- * throws if the value is invalid. Both kinds may be async.
+ * throws if the value is invalid. Both kinds may be async. Use a Standard Schema if the check itself can fail,
+ * as in an outage: it refuses a value by returning issues, so an error that it throws is passed on as it is.
  */
 export type Schema<Value = unknown, Input = Value> =
   StandardSchema<Value, Input> | ((value: unknown) => Awaitable<Value>);
@@ -51,13 +52,16 @@ export type InputOf<Of> = Of extends StandardSchema<unknown, infer Input> ? Inpu
 
 /**
  * Parses a value as `JSON.parse` returned it, given the `type` of its entry. Throws or rejects if the value
- * is invalid.
+ * is invalid, or with a `SchemaFailure` if the schema has reached no verdict.
  */
 export interface Parse {
   (value: unknown, type: string | undefined): Awaitable<unknown>;
   /** Throws if the type has no schema. A parser that takes every type lacks this method. */
   readonly checkType?: (type: string | undefined) => void;
 }
+
+/** Carries the error that a Standard Schema has thrown as its `cause`. That error says nothing about the value. */
+export class SchemaFailure extends Error {}
 
 /**
  * Returns the parser for one schema.
@@ -69,10 +73,7 @@ export function parserOf(schema: Schema, name = 'a schema'): Parse {
   // of throwing.
   const standard = (schema as Partial<StandardSchema> | null)?.['~standard'];
   if (typeof standard?.validate === 'function')
-    return (value) => {
-      const verdict = standard.validate(value);
-      return isThenable(verdict) ? verdict.then(accepted) : accepted(verdict);
-    };
+    return (value) => settle(() => standard.validate(value), accepted, failed);
   if (typeof schema === 'function')
     return (value) => {
       const parsed = schema(value);
@@ -108,6 +109,10 @@ function unlessFailure(parsed: unknown): unknown {
   const { success, error } = Object(parsed) as { readonly success?: unknown; readonly error?: unknown };
   if (success === false && error instanceof Error) throw error;
   return parsed;
+}
+
+function failed(cause: unknown): never {
+  throw new SchemaFailure('the schema has failed', { cause });
 }
 
 /** Returns the value of a verdict, or throws a `TypeError` that lists its issues. */

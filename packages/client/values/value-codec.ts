@@ -13,13 +13,14 @@ import { InvalidValueError } from '../errors';
 import { type Awaitable, mapInOrder, settle } from './awaitable';
 import { type DecodingStep, undecodable } from './invalid-value';
 import { jsonText } from './json-text';
-import type { Parse } from './schema';
+import { type Parse, SchemaFailure } from './schema';
 
 /** An entry as `json()` and `events()` return it, with its message parsed into `value`. */
 export interface JsonEntry<Value> extends Entry {
   /**
    * The parsed message. If the message is not JSON or fails the schema, accessing this property throws an
-   * `InvalidValueError`. The read itself does not fail, so you can skip the entries of other writers.
+   * `InvalidValueError`. The read itself does not fail, so you can skip the entries of other writers. If a
+   * Standard Schema has thrown an error instead of checking the value, accessing this property throws that error.
    */
   readonly value: Value;
 }
@@ -79,7 +80,7 @@ export class ValueCodec {
       (value: unknown) => ({ ...entry, value }),
       (cause) => {
         const get = (): never => {
-          throw undecodable(entry, step, cause);
+          throw cause instanceof SchemaFailure ? cause.cause : undecodable(entry, step, cause);
         };
         return Object.defineProperty({ ...entry }, 'value', { get }) as JsonEntry<unknown>;
       },
@@ -91,7 +92,7 @@ export class ValueCodec {
    * values are serialised before this method returns, so the caller may then change them. Check lines
    * (append/check-lines.ts) have no value, and pass through.
    * @param takesText a line that has a `message` and no `value` passes through too
-   * @throws TypeError for an invalid line or value
+   * @throws TypeError for an invalid line or value, or the error that a Standard Schema has thrown
    */
   encode(lines: readonly object[], takesText = false): Awaitable<BulkLine[]> {
     const texts = new Set(takesText ? lines.filter((line) => 'message' in line && !('value' in line)) : []);
@@ -134,6 +135,7 @@ function validated(line: NewEntry, parse: Parse): Awaitable<NewEntry> {
     () => parse(JSON.parse(line.message), line.type),
     () => line,
     (cause) => {
+      if (cause instanceof SchemaFailure) throw cause.cause;
       const reason = (Object(cause) as Partial<Error>).message ?? String(cause);
       throw new TypeError(`the schema refuses a value, so nothing was appended: ${reason}`, { cause });
     },
