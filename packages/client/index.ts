@@ -53,6 +53,7 @@ export type { ReadOptions } from './read/read';
 export type { Session } from './read/session';
 export type { StreamInfoOptions } from './read/stream-info';
 export type { FilteredTailOptions, TailEvent, TailOptions, TailProgress, UnfilteredTailOptions } from './read/tail';
+export type { Time } from './read/time';
 export type { InStream, OfStreams, OfTypes, Selected, TypeOf } from './selected';
 export type { EventArguments, EventEntry, EventLog, JsonLog, NewEvent, Types, ValueLog } from './streams/json-log';
 export type { Snapshot, Start } from './streams/snapshot';

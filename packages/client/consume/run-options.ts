@@ -2,7 +2,7 @@
 import { subjectOf } from '../errors';
 import { showInvisible } from '../names';
 import { checkCounts, checkFunctions, type Names } from '../options';
-import { isValidDate, shown } from '../read/start';
+import { isTime, shown, TIME_RULE, type Time } from '../read/time';
 import { TIMER_MS_MAX } from '../transport/retries';
 import type { Input } from './input';
 
@@ -13,12 +13,12 @@ export interface RunOptions extends Input {
    *
    * - `'oldest'`: at the oldest retained entry.
    * - `'now'`: after the last committed entry.
-   * - A `Date`: at the first entry whose `ts` is not earlier. A future date means now.
+   * - A `Date` or a `Temporal.Instant`: at the first entry whose `ts` is not earlier. A future time means now.
    *
    * The default is seq 1, which fails with the reason `trimmed` if the first entries of the input were
    * trimmed.
    */
-  readonly startAt?: 'oldest' | 'now' | Date | undefined;
+  readonly startAt?: 'oldest' | 'now' | Time | undefined;
   /**
    * Keeps the position after you add a type or a prefix, or shorten a prefix. The added entries up to the
    * position are skipped, with a warning. By default, such a start fails with the reason `other-input`. A
@@ -65,8 +65,8 @@ export function checkRunOptions(options: RunOptions): void {
   // `handlerTimeoutMs` is capped for the check, so that `Infinity`, which means no limit, passes.
   checkCounts({ batchSize, stopTimeoutMs, handlerTimeoutMs: Math.min(options.handlerTimeoutMs ?? 1, TIMER_MS_MAX) });
   if (onWarning !== undefined) checkFunctions({ onWarning });
-  if (startAt !== 'oldest' && startAt !== 'now' && !isValidDate(startAt))
-    throw new TypeError(`startAt must be 'oldest', 'now' or a valid Date, not ${shown(startAt)}`);
+  if (startAt !== 'oldest' && startAt !== 'now' && !isTime(startAt))
+    throw new TypeError(`startAt must be 'oldest', 'now', ${TIME_RULE}, not ${shown(startAt)}`);
   if (typeof allowWiderInput !== 'boolean')
     throw new TypeError(`allowWiderInput must be true or false, not ${String(allowWiderInput)}`);
 }

@@ -1,5 +1,6 @@
-/** Resolves a `Date` in `startAt` to the place at which a consumer or a subscription starts. */
+/** Resolves a time in `startAt` to the place at which a consumer or a subscription starts. */
 import { ConsumerError, isRefusal } from '../errors';
+import { type Time, timeText } from '../read/time';
 import type { StreamLog } from '../streams/stream-log';
 import type { Input } from './input';
 import { extentOf } from './steps';
@@ -15,7 +16,7 @@ import { extentOf } from './steps';
  */
 export async function tokenAtTime(
   log: StreamLog,
-  { input, time }: { readonly input: Input; readonly time: Date },
+  { input, time }: { readonly input: Input; readonly time: Time },
   signal: AbortSignal,
 ): Promise<string | null> {
   const { token: commit, end } = await extentOf(log, signal);
@@ -44,7 +45,7 @@ export async function tokenAtTime(
 /**
  * Returns the error for a start time whose entries may have been trimmed. `name` is '' for a subscription.
  */
-export function trimmedAtTime(name: string, time: Date): ConsumerError {
-  const detail = `entries from ${time.toISOString()} on may have been trimmed; to do without them, start it with { startAt: 'oldest' }`;
+export function trimmedAtTime(name: string, time: Time): ConsumerError {
+  const detail = `entries from ${timeText(time)} on may have been trimmed; to do without them, start it with { startAt: 'oldest' }`;
   return new ConsumerError(name, 'trimmed', detail);
 }

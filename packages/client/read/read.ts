@@ -22,6 +22,7 @@ import { holding } from './holding';
 import type { Resolved } from './oldest';
 import type { ReadRouter } from './read-router';
 import { checkStart } from './start';
+import { type Time, timeText } from './time';
 
 /** The options of `read()`. */
 export interface ReadOptions extends CallOptions, ConsistencyOptions, Filter {
@@ -46,7 +47,7 @@ export interface ReadOptions extends CallOptions, ConsistencyOptions, Filter {
    * Begins with the first entry whose `ts` is not earlier than this time. It cannot be combined with `from`,
    * `fromVersion` or `order: 'desc'`. The start is exact only where the timestamps ascend.
    */
-  readonly fromTime?: Date | undefined;
+  readonly fromTime?: Time | undefined;
   /** The maximum number of entries. By default there is no limit. */
   readonly limit?: number | undefined;
   /**
@@ -251,7 +252,7 @@ export class RangeRead {
       return { ...rest, query: { ...rest.query, linearizable }, isForMaster: true };
     }
     const minSeq = this.required.length === 0 ? undefined : furthest(this.required).seq;
-    const fromTime = this.options.fromTime?.toISOString();
+    const fromTime = this.options.fromTime && timeText(this.options.fromTime);
     const query = {
       from,
       fromVersion,

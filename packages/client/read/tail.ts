@@ -24,6 +24,7 @@ import { headerIn } from './read';
 import type { ReadRouter } from './read-router';
 import { checkStart } from './start';
 import { TailContact } from './tail-contact';
+import { type Time, timeText } from './time';
 
 /**
  * An event of `tail()`: an entry, or a reset. Pass its `token` as `after` to resume after the event.
@@ -81,7 +82,7 @@ export interface TailOptions {
    * Begins with the first entry whose `ts` is not earlier than this time. It cannot be combined with `from`
    * or `fromVersion`. The start is exact only where the timestamps ascend.
    */
-  readonly fromTime?: Date | undefined;
+  readonly fromTime?: Time | undefined;
   /**
    * Resumes after the event with this `token`, or after this seq. It takes precedence over `from` and
    * `fromTime`. Prefer a token, with which the tail also notices entries that were replaced meanwhile.
@@ -164,7 +165,7 @@ async function* follow(
 ): AsyncGenerator<TailEvent | TailProgress, void> {
   const { from, fromVersion, after, stream, committed = true, signal } = checked('tail', options, TAIL);
   checkStart(options);
-  const fromTime = options.fromTime?.toISOString();
+  const fromTime = options.fromTime && timeText(options.fromTime);
   const selection = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
   // If the requested start is beyond the commit, the node sends the commit's token as the start token. A
