@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { RlogClient } from '#client/index';
 import { eventually } from '#tests/support/eventually';
 import { TEAMS, writeGrants } from '#tests/support/grants';
-import { brokerUrl, RealCluster } from '#tests/support/real/cluster';
+import { RealCluster } from '#tests/support/real/cluster';
 import { runRlog } from '#tests/support/run-rlog';
 
 const GRANTS_FILE = writeGrants(TEAMS);
@@ -103,12 +103,6 @@ test.each(['status', 'doctor'])('rlog %s reports a wrong token as refused, not a
   expect(said).not.toContain('unreachable');
 });
 
-test("rlog doctor warns that the broker's default login is a way around the tokens", async () => {
-  const warning = (users) => expect.stringMatching(`broker\twarning\t.*default login, as used by ${users}`);
-  expect(await rlog('doctor', { token: 'api-token' })).toEqual({ code: 0, said: warning('.*master') });
-  expect(await rlog(`doctor --amqp ${brokerUrl()}`)).toEqual({ code: 0, said: warning('--amqp') });
-});
-
 test('rlog doctor fails while a node has no grants, and passes once it has the same file', async () => {
   await cluster.node('secondary-2').stop();
   await cluster.startSecondary('secondary-2', { GRANTS_FILE: '' });
@@ -116,9 +110,10 @@ test('rlog doctor fails while a node has no grants, and passes once it has the s
   const said = expect.stringMatching(/different grants: .*secondary-2 has none. Give every node the same GRANTS_FILE/);
   expect(await rlog('doctor', { token: 'api-token' })).toEqual({ code: 1, said });
   await cluster.node('secondary-2').stop();
-  await cluster.startSecondary('secondary-2');
+  // A default login is only a warning. A secondary never calls this URL.
+  await cluster.startSecondary('secondary-2', { MANAGEMENT_URL: 'http://monitor:monitor@127.0.0.1:1' });
   await allHealthy();
-  const cured = { code: 0, said: expect.stringContaining('All nodes enforce the grants') };
+  const cured = { code: 0, said: expect.stringMatching(/All nodes enforce the grants.*default login.*secondary-2/s) };
   expect(await rlog('doctor', { token: 'api-token' })).toEqual(cured);
 });
 
