@@ -10,10 +10,11 @@ const nothing = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, last
 
 /** All kinds are there: a test compares them with the schemas. */
 export const PLAIN_MESSAGES: readonly WireMessage[] = [
-  { type: 'ack', ...sender, ...at, index: 5, applied: 4 },
+  { type: 'ack', ...sender, ...at, session: '812.5', index: 5, applied: 4 },
   { type: 'heartbeat', ...sender, ...at, index: 5, applied: 4, httpUrl: '', checksum: 7, differsAt: 0 },
   { type: 'join', ...sender, log: null, ...at, ...nothing, storeKind: 'memory', httpUrl: 'http://a:1' },
-  { type: 'leave', ...sender, node: 'a' },
+  { type: 'join', ...sender, ...at, ...end, session: '812.5', ended: '96.25', storeKind: 'disk', httpUrl: '' },
+  { type: 'leave', ...sender, node: 'a', session: '812.5' },
   { type: 'fetch', ...sender, node: 'a', from: 1, lastEpoch: 0, lastReign: '', limit: 10 },
   {
     type: 'fetch',
@@ -26,7 +27,7 @@ export const PLAIN_MESSAGES: readonly WireMessage[] = [
     expects: { store: 's', ...end },
     withChecksum: true,
   },
-  { type: 'diverged', ...sender, endEpoch: 2, endReign: 'r2', endIndex: 7 },
+  { type: 'diverged', ...sender, endEpoch: 2, endReign: 'r2', endIndex: 7, lacks: { index: 8, epoch: 2, reign: 'r2' } },
   {
     type: 'announce',
     ...sender,
@@ -44,7 +45,7 @@ export const PLAIN_MESSAGES: readonly WireMessage[] = [
   { type: 'claim', ...sender, ...at, ...end },
   { type: 'vote', ...sender, ...at, granted: true, claimed: 3, ...end, storeKind: 'disk', voters: [at] },
   { type: 'abandon', ...sender, index: 7 },
-  { type: 'renew', ...sender, ...at },
+  { type: 'renew', ...sender, ...at, session: '812.5' },
   { type: 'trimmed', ...sender, baseIndex: 3 },
   { type: 'copy', ...sender, baseIndex: 3, offset: 0 },
   { type: 'copied', ...sender, baseIndex: 3, offset: 0, size: 9, crc: 1, bytes: 'AAAA' },

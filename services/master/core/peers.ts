@@ -38,7 +38,8 @@ export function receive(raft: Raft, received: Received, step: Step): void {
     case 'join':
     case 'leave':
     case 'vote':
-      return raft.canSend && checkLog(raft, message, step) ? fromSecondary(raft, message, received, step) : undefined;
+      if (!raft.canSend || raft.state.membership.table.isOutdated(message)) return;
+      return checkLog(raft, message, step) ? fromSecondary(raft, message, received, step) : undefined;
     case 'prevoted':
       return raft.step({ type: 'preVoted', message }, step);
     case 'renew':
@@ -97,9 +98,11 @@ function fromSecondary(raft: Raft, message: MemberMessage, received: Received, s
 /**
  * Records that a member is alive. A leader also detects here that the member's store was *rolled back*: it
  * holds less than it has acknowledged, which only a leader can know. The leader then answers each heartbeat
- * or join with `renew`, until the member has taken a new store id.
+ * or join with `renew`, until the member has taken a new store id, or has said that the join came from a
+ * session that has ended.
  */
-function recordMember({ state, leader }: Raft, message: MemberMessage, received: Received, { now, out }: Step): void {
+function recordMember(raft: Raft, message: MemberMessage, received: Received, { now, out }: Step): void {
+  const { state, leader } = raft;
   const { table } = state.membership;
   const { replyTo, mayBeOvertaken = false } = received;
   const isReport = message.type === 'heartbeat' || message.type === 'join';
@@ -111,17 +114,21 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
   const { node, store } = message;
   if (message.type === 'join') {
     // If a later ack has overtaken the join, the join reports less than was acknowledged although nothing is
-    // lost.
-    if (leader !== null && !mayBeOvertaken && table.isRolledBack(message)) {
-      table.recordRolledBack(message);
-      out.push(trace('error', 'member.rolled-back', { peer: node, store, lastIndex: message.lastIndex }));
+    // lost. Without a session, only the join's route can rule that out.
+    const isComparable = message.session !== undefined || !mayBeOvertaken;
+    // A member that follows a later master may have truncated what it acknowledged to this one.
+    if (leader !== null && isComparable && !isOutbidBy(raft, message)) {
+      if (table.isRolledBack(message)) table.recordRolledBack(message);
+      else table.recordEnded(message);
     }
     table.recordJoin(message, out);
     // A broker that knows of no log has no exchange to bind a queue to.
     if (state.broker.hasLock && !state.declaration.isBrokerFresh) out.push({ do: 'ensureMember', node });
   }
-  if (leader !== null && replyTo !== null && table.mustRenew({ node, store }))
-    out.push({ do: 'send', to: replyTo, message: { type: 'renew', ...leader.leadership.sender, node, store } });
+  const short = table.shortJoinOf(message);
+  if (leader === null || replyTo === null || short === null) return;
+  const { session } = short;
+  out.push({ do: 'send', to: replyTo, message: { type: 'renew', ...leader.leadership.sender, node, store, session } });
 }
 
 /**

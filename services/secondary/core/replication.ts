@@ -116,7 +116,7 @@ export class Replication {
     const { ballot, integrity, log, gap } = this.parts;
     if (!ballot.isDurable || !ballot.follows(message)) return;
     // A log that differs is not truncated. The answer only narrows the search for the first differing entry.
-    if (!integrity.agrees) return integrity.recordDiverged(now, message, out);
+    if (!integrity.agrees) return log.isOutdated(message) ? undefined : integrity.recordDiverged(now, message, out);
     // A synced log is a prefix of the master's log, so it has nothing to truncate.
     if (this.view.matchesMaster) return;
     const truncation = log.truncateFor(message, { epoch: message.epoch }, out);

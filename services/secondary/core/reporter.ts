@@ -31,6 +31,8 @@ export class Reporter {
   httpUrl = '';
   /** Whether the store has space for entries. A node with a full disk does not offer to lead. */
   hasSpace = true;
+  /** The name of the current or last session with the broker. It is undefined before the first one. */
+  private session: string | undefined;
   /** The queue that the last join went to. */
   private joinedQueue: string | null = null;
   private nextHeartbeatAt = 0;
@@ -51,6 +53,19 @@ export class Reporter {
     // `knowsTrims` says that this node can follow a trimmed log. That may take a snapshot, which a memory
     // store cannot install.
     return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.voteAbilities };
+  }
+
+  /**
+   * Names the session that begins now by the reading of the monotonic clock, which has fractions of a
+   * microsecond. A virtual machine that resumes from a snapshot would repeat the values of a counter or of a
+   * random generator, but it does not reconnect at the very same reading.
+   */
+  beginSession(now: number): void {
+    this.session = String(now);
+  }
+
+  isInSession(session: string): boolean {
+    return session === this.session;
   }
 
   /** Makes a heartbeat due at the next tick, because the master should learn of a change soon. */
@@ -89,26 +104,24 @@ export class Reporter {
   /**
    * Sends a join, which describes this node's store and the end of its log, and replaces the next heartbeat.
    * A node joins after it connects, and keeps joining while it knows no master.
+   * @param ended an earlier session that the master has taken for the current one
    */
-  join(now: number, out: SecondaryEffect[], to: string | null = this.parts.master.queue): void {
+  join(now: number, out: SecondaryEffect[], to: string | null = this.parts.master.queue, ended?: string): void {
     this.joinedQueue = to;
     this.nextHeartbeatAt = now + this.intervalMs;
     const { following, self, log, inMemory } = this.parts;
     const { outline } = log;
     const storeKind = inMemory ? 'memory' : 'disk';
     const end = endFields(outline.last, outline.lastSeq);
-    const { httpUrl } = this;
-    out.push({
-      do: 'send',
-      to,
-      message: { type: 'join', ...following.sender, ...self, ...end, httpUrl, ...this.allAbilities, storeKind },
-    });
+    const { httpUrl, session } = this;
+    const facts = { httpUrl, ...this.allAbilities, storeKind, ...(ended !== undefined && { ended }) } as const;
+    out.push({ do: 'send', to, message: { type: 'join', ...following.sender, ...self, session, ...end, ...facts } });
   }
 
   /**
    * Joins again if the master's queue has changed since the last join. The master detects a rolled-back store
-   * by a join that reports less than the store has acked. It checks only the joins that arrive in the same
-   * queue as the acks, because a later ack may have overtaken any other join.
+   * by a join that reports less than the store has acked, and the last join may not have reached it. A master
+   * of 0.10.0 also checks only the joins that arrive in the same queue as the acks.
    */
   joinIfMoved(now: number, out: SecondaryEffect[]): void {
     if (this.joinedQueue !== this.parts.master.queue) this.join(now, out);
@@ -166,7 +179,7 @@ export class Reporter {
   /** Tells the master that this node is shutting down. */
   leave(out: SecondaryEffect[]): void {
     const { following, self } = this.parts;
-    this.send({ type: 'leave', ...following.sender, node: self.node }, out);
+    this.send({ type: 'leave', ...following.sender, node: self.node, session: this.session }, out);
   }
 
   private send(message: WireMessage, out: SecondaryEffect[]): void {
@@ -174,9 +187,19 @@ export class Reporter {
   }
 
   private position(index: number): Omit<MessageOf<'ack'>, 'type'> {
+    const { session } = this;
     const { following, self } = this.parts;
     const { epoch, reign, log } = following.sender;
     // The fields are copied one by one, because acks are the most frequent messages and spreads are slow.
-    return { epoch, reign, log, node: self.node, store: self.store, index, applied: this.parts.log.durableSeq };
+    return {
+      epoch,
+      reign,
+      log,
+      node: self.node,
+      store: self.store,
+      session,
+      index,
+      applied: this.parts.log.durableSeq,
+    };
   }
 }

@@ -107,6 +107,7 @@ export class SecondaryMachine {
     switch (event.type) {
       case 'up':
         session.becomeUp();
+        reporter.beginSession(now);
         this.restartTimer(now, { isBlocked: false });
         return reporter.join(now, out);
       case 'down':
@@ -283,7 +284,7 @@ export class SecondaryMachine {
       case 'fetch':
         return this.replication.fetched(message, replyTo, out);
       case 'renew':
-        return this.renew(message, out);
+        return this.renew(now, message, out);
       case 'ack':
       case 'heartbeat':
       case 'join':
@@ -387,8 +388,8 @@ export class SecondaryMachine {
     // A stale master is told the current epoch.
     if (!ballot.follows(message)) return this.replication.fence(now, out, replyTo);
     if (!ballot.isDurable || ballot.learnIdentity(message, out)) return;
-    // If the master's queue has changed, the node joins again. The master detects a rolled-back store only
-    // from a join that arrives in the same queue as the acks.
+    // If the master's queue has changed, the node joins again, because the master detects a rolled-back store
+    // only from a join.
     this.parts.reporter.joinIfMoved(now, out);
     // The announcement carries a read round, for which this node confirms that it still follows the master.
     if (message.round !== undefined) this.parts.reporter.confirm(message.round, this.view.ackedIndex, out);
@@ -431,11 +432,17 @@ export class SecondaryMachine {
 
   /**
    * Gives the store a new id on the master's order. The store has acked more than it holds now, so it was
-   * rolled back and must not count as the same voter.
+   * rolled back and must not count as the same voter. An order that rests on the join of an ended session is
+   * not obeyed, because that join may be older than the acks. The master judges a new join instead.
    */
-  private renew({ node, store, ...sender }: MessageOf<'renew'>, out: SecondaryEffect[]): void {
-    const { self, ballot, log } = this.parts;
+  private renew(now: number, { node, store, session, ...sender }: MessageOf<'renew'>, out: SecondaryEffect[]): void {
+    const { self, ballot, log, reporter, master } = this.parts;
     if (node !== self.node || store !== self.store || !ballot.follows(sender)) return;
+    if (session !== undefined && !reporter.isInSession(session)) {
+      reporter.join(now, out, master.queue, session);
+      // The master has dropped this node's position, which the next heartbeat restores.
+      return reporter.hurry();
+    }
     const { lastSeq } = log.outline;
     out.push(trace('error', 'store.rolled-back', { lastSeq }));
     out.push({ do: 'renewStore' });

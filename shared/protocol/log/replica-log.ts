@@ -483,7 +483,7 @@ export class ReplicaLog {
   truncateFor(ends: MessageOf<'diverged'>, about: Trace['facts'], out: LogEffects): Truncation | null {
     const { lastIndex, lastSeq, identity } = this.mutableOutline;
     const index = this.mutableOutline.truncationIndexFor(ends);
-    if (!this.isIdle || index >= lastIndex) return null;
+    if (!this.isIdle || index >= lastIndex || this.isOutdated(ends)) return null;
     const afterSeq = this.mutableOutline.seqAt(index);
     const facts = { afterSeq, lastSeq, ...about };
     if (index < this.committed) return { isRefused: true, facts };
@@ -493,6 +493,14 @@ export class ReplicaLog {
     if (afterSeq < lastSeq) this.lastTruncatedSeqs = { from: afterSeq + 1, to: lastSeq };
     out.push(trace('warn', event, facts), { do: 'truncate', index }, { do: 'visible' });
     return { isRefused: false, facts };
+  }
+
+  /**
+   * Returns whether a `diverged` answer is about a record that this log has truncated since. The records that
+   * took its place came from the sender, and must not be truncated on a late or repeated answer.
+   */
+  isOutdated({ lacks }: MessageOf<'diverged'>): boolean {
+    return lacks !== undefined && !this.mutableOutline.has(lacks);
   }
 
   /**
@@ -534,8 +542,10 @@ export class ReplicaLog {
     const prevIndex = from - 1;
     // The asker may hold published records that are not durable here yet, and so have no checksum.
     const withChecksum = fetch.withChecksum === true && prevIndex <= this.durableIndex;
-    const parting = this.mutableOutline.partingPoint({ index: prevIndex, epoch, reign });
-    if (parting !== null) return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting } };
+    const asksAfter = { index: prevIndex, epoch, reign };
+    const parting = this.mutableOutline.partingPoint(asksAfter);
+    if (parting !== null)
+      return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting, lacks: asksAfter } };
     if (prevIndex < this.base) return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: this.base } };
     // A fetch with `probe` asks for a batch without records.
     const lastIndex = fetch.probe ? prevIndex : this.durableIndex;

@@ -51,6 +51,12 @@ const end = { lastIndex: uint, lastEpoch: uint, lastReign: reign, lastLog: log, 
 /** `memory` if the sender's log is lost when its process exits, and otherwise `disk` (store-kind.ts). */
 const storeKind = z.enum(['disk', 'memory']);
 
+/**
+ * The name of one of a secondary's sessions with the broker. Each connection has a new name, by which the
+ * master tells a late message from a rollback. A node of 0.10.0 names no session.
+ */
+const session = z.string().min(1).max(64).optional();
+
 /** Present if the sender could become the master: it is PROMOTABLE, and its disk has space for entries. */
 const canLead = z.literal(true).optional();
 /** Present if the sender can follow a trimmed log, which takes a store that can install a snapshot. */
@@ -83,6 +89,7 @@ export const wireSchemas = {
     ...sender,
     node,
     store,
+    session,
     index: uint,
     applied: uint,
     /** The `round` of the announcement that this ack answers. It is absent if the ack answers none. */
@@ -96,6 +103,7 @@ export const wireSchemas = {
     ...sender,
     node,
     store,
+    session,
     index: uint,
     applied: uint,
     httpUrl,
@@ -121,11 +129,23 @@ export const wireSchemas = {
     knowsTrims,
   }),
   /** secondary → replies, at start, after each reconnect and when a new epoch is announced. */
-  join: z.object({ ...sender, ...end, node, store, storeKind, httpUrl, canLead, knowsTrims }),
+  join: z.object({
+    ...sender,
+    ...end,
+    node,
+    store,
+    session,
+    storeKind,
+    httpUrl,
+    canLead,
+    knowsTrims,
+    /** Present in the answer to a `renew` that names this session, if the session has ended. */
+    ended: session,
+  }),
   /**
    * secondary → replies, on a graceful shutdown. The node counts as Unhealthy at once, but stays a member.
    */
-  leave: z.object({ ...sender, node }),
+  leave: z.object({ ...sender, node, session }),
   /**
    * any node → a node that has the records (Kafka: Fetch). Asks for up to `limit` records from the index
    * `from` on. `lastEpoch` and `lastReign` describe the sender's record before `from`, so that the receiver
@@ -166,7 +186,14 @@ export const wireSchemas = {
    * The answer to a fetch if the two logs differ. In the sender's log, the last epoch that they may share is
    * `endEpoch`, and it ends at `endIndex` (KIP-595: diverging epoch).
    */
-  diverged: z.object({ ...sender, endEpoch: uint, endReign: reign, endIndex: uint }),
+  diverged: z.object({
+    ...sender,
+    endEpoch: uint,
+    endReign: reign,
+    endIndex: uint,
+    /** The asker's record that the fetch named, and that the sender lacks. A node of 0.10.0 omits it. */
+    lacks: z.object({ index: uint, epoch: uint, reign }).optional(),
+  }),
   /**
    * Answer to a fetch of records that the sender has dropped: its log begins after `baseIndex`. The
    * node that asked needs a snapshot.
@@ -282,9 +309,10 @@ export const wireSchemas = {
   }),
   /**
    * master → one secondary. The secondary has come back with fewer records than it had acked, so it must take
-   * a new store id.
+   * a new store id. `session` is the session whose join showed that. If it has ended, the join may only have
+   * been late, and the secondary joins again instead.
    */
-  renew: z.object({ ...sender, node, store }),
+  renew: z.object({ ...sender, node, store, session }),
   /**
    * master → control, during a force. A node that finds no copy of its damaged record at `index` sets aside
    * its log from that record's unit on.

@@ -11,7 +11,14 @@
  */
 import type { Voter } from '#protocol/record';
 
-interface Position {
+/** The highest ack of a store. */
+export interface HighestAck {
+  readonly index: number;
+  /** The broker session that sent the ack. It is undefined if there is no ack, or if it named no session. */
+  readonly session?: string | undefined;
+}
+
+interface Position extends HighestAck {
   /** The id of the member's store, or '' until the member has been heard. */
   readonly store: string;
   /**
@@ -70,7 +77,7 @@ export class AckTracker {
    * newest store, or its index is not above the known one
    */
   recordAck(
-    { node, store, index, applied }: Voter & { index: number; applied: number },
+    { node, store, index, applied, session }: Voter & HighestAck & { applied: number },
     wholeIndex: number = index,
   ): boolean {
     const known = this.positions.get(node);
@@ -79,7 +86,7 @@ export class AckTracker {
       if (known.store === '') this.positions.set(node, { ...known, store });
       return false;
     }
-    this.positions.set(node, { store, index: wholeIndex, received: index, applied });
+    this.positions.set(node, { store, index: wholeIndex, received: index, applied, session });
     return true;
   }
 
@@ -95,9 +102,14 @@ export class AckTracker {
   /**
    * Returns the end of the complete units that this store holds, or 0 if it is not the node's newest store.
    */
-  indexOf({ node, store }: Voter): number {
+  indexOf(voter: Voter): number {
+    return this.highestAckOf(voter).index;
+  }
+
+  /** Returns the index of `indexOf`, together with the session that has acknowledged it. */
+  highestAckOf({ node, store }: Voter): HighestAck {
     const known = this.positions.get(node);
-    return known !== undefined && known.store === store ? known.index : 0;
+    return known !== undefined && known.store === store ? known : NOTHING;
   }
 
   /**

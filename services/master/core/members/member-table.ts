@@ -5,11 +5,12 @@
  */
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import type { MessageOf, WireMessage } from '#protocol/wire/messages';
+import type { MemberMessage, MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { MissingNode } from '../append';
 import type { MasterEffect } from '../events';
-import { AckTracker } from './ack-tracker';
+import { AckTracker, type HighestAck } from './ack-tracker';
 import { FailureDetector, type Transition } from './failure-detector';
+import { SessionOrder } from './session-order';
 
 /** The state of a member, as `/health` shows it. */
 export interface MemberState extends MissingNode {
@@ -26,10 +27,20 @@ export interface MemberState extends MissingNode {
   readonly full?: true;
 }
 
+/** The fields of a join that show a rollback. */
+type Join = Pick<MessageOf<'join'>, 'node' | 'store' | 'session' | 'lastIndex'>;
+
+/** A join that has reported fewer records than its store had acknowledged. */
+interface ShortJoin extends Join {
+  /** The ack that the join contradicts. The tracker has forgotten it. */
+  readonly acked: HighestAck;
+}
+
 /** The members of this master. Times are milliseconds. */
 export class MemberTable {
   readonly tracker = new AckTracker();
   private readonly detector: FailureDetector;
+  private readonly sessions = new SessionOrder();
   private readonly httpUrls = new Map<string, string>();
   /** The members whose logs differ from this one, each with its `MemberState.differsAt`. */
   private readonly differing = new Map<string, number>();
@@ -42,10 +53,10 @@ export class MemberTable {
   /** The members whose last message named this log. The others are blank, foreign or not heard yet. */
   private readonly following = new Set<string>();
   /**
-   * The store of each member that came back with fewer records than it had acknowledged. Its acks do not
-   * count.
+   * The members that seem to have come back with fewer records than they had acknowledged. Their acks do not
+   * count until they have a new store, or have shown that the join was only late.
    */
-  private readonly rolledBack = new Map<string, string>();
+  private readonly rolledBack = new Map<string, ShortJoin>();
   /**
    * The store that each member named in its last traced join. A member repeats its join until it knows a
    * master, and the repeats are not traced.
@@ -60,6 +71,7 @@ export class MemberTable {
   setMembers(members: readonly string[]): void {
     this.tracker.setMembers(members);
     this.detector.setMembers(members);
+    this.sessions.setMembers(members);
     for (const node of [...this.differing.keys()]) if (!members.includes(node)) this.differing.delete(node);
     for (const node of [...this.httpUrls.keys()]) if (!members.includes(node)) this.httpUrls.delete(node);
     for (const node of [...this.following]) if (!members.includes(node)) this.following.delete(node);
@@ -68,6 +80,19 @@ export class MemberTable {
     for (const node of [...this.promotable.keys()]) if (!members.includes(node)) this.promotable.delete(node);
     for (const node of [...this.rolledBack.keys()]) if (!members.includes(node)) this.rolledBack.delete(node);
     for (const node of [...this.joined.keys()]) if (!members.includes(node)) this.joined.delete(node);
+  }
+
+  /**
+   * Records the session that a message names, and returns whether the message must be dropped because a later
+   * session has outdated it. A late `leave` would make a running member Unhealthy. A late join or ack of a
+   * former store would displace the current store.
+   *
+   * A heartbeat is never dropped. If the order of the sessions is wrong, it brings the right store back.
+   */
+  isOutdated(message: MemberMessage): boolean {
+    if (!('session' in message) || message.session === undefined) return false;
+    if (!this.sessions.record(message.node, message.session) || message.type === 'heartbeat') return false;
+    return message.type === 'leave' || message.store !== this.tracker.storeOf(message.node);
   }
 
   /**
@@ -133,28 +158,44 @@ export class MemberTable {
   }
 
   /**
-   * Returns whether the store has fewer records than it acknowledged, which means that an older copy was
-   * restored.
+   * Returns whether a join reports fewer records than its store has acknowledged, which suggests that an older
+   * copy was restored. A store is rolled back only between two sessions. So a short join from the session that
+   * sent the highest ack, or from an earlier session, is merely late.
    */
-  isRolledBack({ node, store, lastIndex }: Voter & { readonly lastIndex: number }): boolean {
-    return this.mustRenew({ node, store }) || this.tracker.indexOf({ node, store }) > lastIndex;
+  isRolledBack(join: Join): boolean {
+    const acked = this.highestAckOf(join);
+    return acked.index > join.lastIndex && !this.sessions.isAtOrBefore(join.node, join.session, acked.session);
   }
 
-  /** Returns whether the store is known to be rolled back, and must therefore take a new id. */
-  mustRenew({ node, store }: Voter): boolean {
-    return this.rolledBack.get(node) === store;
+  /** Returns the join for which the store must take a new id, or null if the store is in good standing. */
+  shortJoinOf({ node, store }: Voter): ShortJoin | null {
+    const join = this.rolledBack.get(node);
+    return join?.store === store ? join : null;
   }
 
-  /** Records that the store was rolled back. The member's acks count again once it has a new store id. */
-  recordRolledBack({ node, store }: Voter): void {
-    this.rolledBack.set(node, store);
+  /** Stops counting the acks of a store, because this join shows a rollback (`isRolledBack`). */
+  recordRolledBack(join: Join): void {
+    const { node, store, session, lastIndex } = join;
+    this.rolledBack.set(node, { node, store, session, lastIndex, acked: this.highestAckOf(join) });
     this.tracker.forget(node);
+  }
+
+  /**
+   * Counts a store's acks again if the session of its short join has ended. The caller must have found that
+   * this newer join shows no rollback.
+   */
+  recordEnded(join: MessageOf<'join'>): void {
+    if (join.ended !== undefined && this.shortJoinOf(join)?.session === join.ended) this.rolledBack.delete(join.node);
+  }
+
+  private highestAckOf(voter: Voter): HighestAck {
+    return this.shortJoinOf(voter)?.acked ?? this.tracker.highestAckOf(voter);
   }
 
   /** Records the join of a member that has started or reconnected, and traces it unless it is a repeat. */
   recordJoin(voter: Voter & { readonly lastIndex: number; readonly lastEpoch: number }, out: MasterEffect[]): void {
     const { node, store, lastIndex, lastEpoch } = voter;
-    const isNew = this.recordStore(voter);
+    const isNew = this.recordStore(voter, out);
     if (this.joined.get(node) === store) return;
     this.joined.set(node, store);
     const event = isNew ? 'member.joined-with-new-store' : 'member.joined';
@@ -163,14 +204,18 @@ export class MemberTable {
 
   /**
    * Makes the sender's store the member's newest store. A join may be lost, so this is also done for other
-   * messages. The member's inbox is an exclusive queue, so no message from its former process arrives later.
+   * messages. A rollback is traced here, because only the new store confirms that the short join was not late.
    * @returns true if the store replaces a different one that was known before
    */
-  recordStore(voter: Voter): boolean {
+  recordStore(voter: Voter, out: MasterEffect[]): boolean {
     const isNew = this.tracker.recordJoin(voter);
     if (isNew) this.differing.delete(voter.node);
-    if (this.rolledBack.has(voter.node) && this.rolledBack.get(voter.node) !== voter.store)
-      this.rolledBack.delete(voter.node);
+    const short = this.rolledBack.get(voter.node);
+    if (short !== undefined && short.store !== voter.store) {
+      const { node: peer, store, lastIndex } = short;
+      this.rolledBack.delete(peer);
+      out.push(trace('error', 'member.rolled-back', { peer, store, lastIndex }));
+    }
     return isNew;
   }
 
@@ -187,7 +232,7 @@ export class MemberTable {
     out: MasterEffect[],
     wholeIndex: number = report.index,
   ): boolean {
-    this.recordStore(report);
+    this.recordStore(report, out);
     if (report.type === 'heartbeat') this.compare(report, expected, out);
     return this.agrees(report.node) && this.tracker.recordAck(report, wholeIndex);
   }

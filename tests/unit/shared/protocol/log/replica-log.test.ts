@@ -180,7 +180,8 @@ describe('a fetch', () => {
   });
 
   test('after a record that is not here is told where the logs part', () => {
-    const message = { type: 'diverged', ...SENDER, endEpoch: 1, endReign: 'r1', endIndex: 2 };
+    const lacks = { index: 3, epoch: 3, reign: 'r3' };
+    const message = { type: 'diverged', ...SENDER, endEpoch: 1, endReign: 'r1', endIndex: 2, lacks };
     expect(logOf([1, 1, 4]).answerFetch(fetch(4, 3), ASKED)).toEqual({ do: 'send', to: 'queue', message });
   });
 

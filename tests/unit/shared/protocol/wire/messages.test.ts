@@ -9,14 +9,16 @@ type Kind = keyof typeof wireSchemas;
 const SENDER = { epoch: 3, reign: 'r3', log: 'r1/r3' };
 const AT = { node: 'a', store: 'disk-a' };
 const END = { lastIndex: 4, lastEpoch: 2, lastReign: 'r2', lastLog: 'r1', lastSeq: 2 };
+const SESSION = { session: '812.5' };
 const CUT = { canRun: true, undone: ['the trim before entry 2'] };
 
 /** One message of each kind, with its optional fields. */
 const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
-  ack: { ...SENDER, ...AT, index: 5, applied: 4, round: 6 },
+  ack: { ...SENDER, ...AT, ...SESSION, index: 5, applied: 4, round: 6 },
   heartbeat: {
     ...SENDER,
     ...AT,
+    ...SESSION,
     index: 5,
     applied: 4,
     httpUrl: '',
@@ -32,13 +34,15 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
   join: {
     ...SENDER,
     ...AT,
+    ...SESSION,
+    ended: '96.25',
     ...END,
     storeKind: 'disk',
     httpUrl: '',
     canLead: true,
     knowsTrims: true,
   },
-  leave: { ...SENDER, node: 'a' },
+  leave: { ...SENDER, node: 'a', ...SESSION },
   fetch: {
     ...SENDER,
     node: 'a',
@@ -52,7 +56,7 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     repair: { node: 'b', keptSeq: 3, lastSeq: 9, cut: CUT },
     answerTo: 'q',
   },
-  diverged: { ...SENDER, endEpoch: 2, endReign: 'r2', endIndex: 7 },
+  diverged: { ...SENDER, endEpoch: 2, endReign: 'r2', endIndex: 7, lacks: { index: 8, epoch: 2, reign: 'r2' } },
   announce: {
     ...SENDER,
     node: 'a',
@@ -90,7 +94,7 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     first: 2,
     lastInput: 0,
   },
-  renew: { ...SENDER, ...AT },
+  renew: { ...SENDER, ...AT, ...SESSION },
   abandon: { ...SENDER, index: 7 },
   trimmed: { ...SENDER, baseIndex: 3 },
   copy: { ...SENDER, baseIndex: 3, offset: 0 },
@@ -140,6 +144,9 @@ const LIMITS: Readonly<Record<string, Limit>> = {
   log: LOG,
   node: NODE,
   store: STORE,
+  session: STORE,
+  ended: STORE,
+  lacks: { taken: [{ index: 0, epoch: 0, reign: '' }], refused: [{ index: 1, epoch: 1 }, 7, null] },
   index: POSITION,
   applied: POSITION,
   checksum: POSITION,
@@ -213,6 +220,9 @@ describe('a message', () => {
   });
 
   const OPTIONAL = [
+    ...['ack', 'heartbeat', 'join', 'leave', 'renew'].map((kind) => `${kind}.session`),
+    'join.ended',
+    'diverged.lacks',
     'ack.round',
     'heartbeat.checksum',
     'heartbeat.differsAt',

@@ -112,15 +112,16 @@ describe('a store that comes back with less than it had acknowledged', () => {
 
   test('counts for nothing, whatever it holds later, until the member comes with another one', () => {
     const book = bookWithAcks(7, 's1', 's2');
-    book.recordRolledBack({ node: 's1', store: 'disk' });
+    const short = { node: 's1', store: 'disk', lastIndex: 6 };
+    book.recordRolledBack(short);
     expect(book.tracker.holdersOf(1)).toEqual(['s2']);
     expect(book.agrees('s1')).toBe(false);
-    book.recordStore({ node: 's1', store: 'disk' });
-    expect(book.mustRenew({ node: 's1', store: 'disk' })).toBe(true);
-    expect(book.isRolledBack({ node: 's1', store: 'disk', lastIndex: 99 })).toBe(true);
-    expect(book.recordStore({ node: 's1', store: 'new' })).toBe(true);
+    expect(said((out) => book.recordPosition(beat('s1', { index: 99 }), null, out))).toEqual([]);
+    expect(book.tracker.holdersOf(1)).toEqual(['s2']);
+    expect(book.shortJoinOf(short)).toMatchObject(short);
+    expect(said((out) => book.recordStore({ node: 's1', store: 'new' }, out))).toEqual(['s1 member.rolled-back']);
     expect(book.agrees('s1')).toBe(true);
-    expect(book.mustRenew({ node: 's1', store: 'new' })).toBe(false);
+    expect(book.shortJoinOf(short)).toBeNull();
   });
 });
 
@@ -153,7 +154,7 @@ describe('a member holds another log', () => {
   test('until it comes with another store', () => {
     const book = bookWithAcks(7, 's1');
     book.compare(beat('s1', { differsAt: 4 }), null, []);
-    book.recordStore({ node: 's1', store: 'disk' });
+    book.recordStore({ node: 's1', store: 'disk' }, []);
     expect(book.agrees('s1')).toBe(false);
     const end = { lastIndex: 0, lastEpoch: 0 };
     const told = said((out) => book.recordJoin({ node: 's1', store: 'new', ...end }, out));
