@@ -336,6 +336,9 @@ export class Simulation {
   /** Wipes every node at once and restarts it, so that the cluster begins a new log. */
   private forgetAll(): void {
     this.nemesis.forgetAll();
+    // A blank node cannot tell a late announcement from a live master. It would follow the lost log, and the
+    // new master would rightly wait for an operator instead of beginning another one.
+    this.world.broker.stragglers.loseAll();
     // A consumer stops when it meets another log.
     this.streamClients.stop();
     this.checker.reset();

@@ -50,6 +50,7 @@ const PROGRAM = defineProgram({
       wordField(['fast', 'mixed'], null),
     ),
     '--slow': flag('each run on disks that converges ends with slow disks and links'),
+    '--stragglers': flag('in each run the broker delivers messages of every type late or twice'),
     '--twice': flag('run each seed again and compare the traces'),
     '--trace': flag('print every step of a run that fails'),
   },
@@ -77,6 +78,7 @@ function main(values: Values): number {
       ...(values['--promotable'] ? { promotable: true } : {}),
       ...(values['--timers'] === null ? {} : { timers: values['--timers'] }),
       ...(values['--slow'] ? { slow: true } : {}),
+      ...(values['--stragglers'] ? { stragglers: true } : {}),
     };
     const result = simulate(options);
     tally.add(result);
@@ -93,16 +95,17 @@ function main(values: Values): number {
 }
 
 /** The commands that show this run again, with the wishes that it was drawn with. */
-function howToSee({ seed, schedule, wild, promotable, slow, timers }: SimulationOptions): string {
+function howToSee({ seed, schedule, wild, promotable, slow, timers, stragglers }: SimulationOptions): string {
   const wishes = [
     `--seed ${seed}`,
     ...(schedule === undefined ? [] : [`--schedule "${schedule}"`]),
     ...(wild === undefined ? [] : [wild ? '--wild' : '--tame']),
     ...(promotable === undefined ? [] : ['--promotable']),
   ].join(' ');
-  const replay = `replay: npm run sim -- ${wishes}${slow ? ' --slow' : ''}${timers ? ` --timers ${timers}` : ''} --runs 1 --trace`;
+  const more = `${slow ? ' --slow' : ''}${timers ? ` --timers ${timers}` : ''}${stragglers ? ' --stragglers' : ''}`;
+  const replay = `replay: npm run sim -- ${wishes}${more} --runs 1 --trace`;
   // The lab draws no such runs.
-  return slow || timers ? replay : `${replay}\nwatch:  npm run lab -- ${wishes}`;
+  return more !== '' ? replay : `${replay}\nwatch:  npm run lab -- ${wishes}`;
 }
 
 function say(text: string): void {

@@ -13,8 +13,8 @@
  *   request has trimmed (trim-book.ts). It deletes them only once its disk knows them as committed, and its
  *   first retained seq does not move back.
  * - S3: An acknowledgement names at least `w` nodes. Each has held the record durably, in the store that it
- *   last reported to the master. If a master answers a timed-out append with `stored: true`, its disk has the
- *   entry.
+ *   last reported to the master, with or without the reports that arrived after their store's end. If a
+ *   master answers a timed-out append with `stored: true`, its disk has the entry.
  * - S4: A new leader has every record that was committed in earlier epochs.
  * - S5: No log holds an id twice, unless a trim has expired the id.
  * - S6: A process never moves its commit back, and each epoch has one master. No disk truncates a record that
@@ -23,6 +23,7 @@
  *   record that its disk holds.
  * - F1: A leadership opens only once the format record is committed.
  * - S10: A group that is published before it is durable misleads no node and no reader (unsynced.ts).
+ * - S11: No member gives up its store id unless a disk was rolled back.
  * - removal: A removed node does not lead, and is no member until an operator admits it.
  * - transfer: The successor in a leadership transfer has held the master's last record.
  * - bounds: The bytes in flight and the reorder buffers stay within their limits.
@@ -72,6 +73,13 @@ interface TrackedDisk {
   first: number;
 }
 
+/** The stores that a member has reported to one master. */
+interface ReportedStores {
+  readonly last: string;
+  /** The last store that the node still had when the report arrived. A master may ignore the other reports. */
+  readonly timely: string;
+}
+
 interface LogEvents {
   /** Called when a disk stores a record that no disk had before. */
   appeared(record: LogRecord): void;
@@ -81,6 +89,8 @@ interface LogEvents {
   /** Called after a step that broke none of this checker's rules. */
   stepped?(process: SimProcess, effects: readonly { readonly do: string }[]): void;
 }
+
+const isRenewal = (effect: { readonly do: string }): boolean => effect.do === 'renewStore';
 
 export class LogChecker implements Watcher {
   /** The number of entries that were truncated from a disk. */
@@ -110,8 +120,8 @@ export class LogChecker implements Watcher {
   private readonly reignOf = new Map<string, string>();
   /** The nodes that an operator has admitted. */
   private readonly admitted = new Set<string>();
-  /** For each master, the store that each member has last reported to it. */
-  private readonly reportedStores = new WeakMap<object, Map<string, string>>();
+  /** For each master, the stores that each member has last reported to it. */
+  private readonly reportedStores = new WeakMap<object, Map<string, ReportedStores>>();
 
   constructor(
     private readonly ledger: GuaranteeLedger,
@@ -269,6 +279,8 @@ export class LogChecker implements Watcher {
     if (machine instanceof MasterMachine) this.checkMaster(process, machine, effects as readonly MasterEffect[]);
     if (machine instanceof SecondaryView && machine.buffered > this.bounds.bufferedRecords)
       throw new Violation('bounds', `${node} buffers ${machine.buffered} records`);
+    if (machine instanceof SecondaryView && this.ledger.hasNoRollback && effects.some(isRenewal))
+      throw new Violation('S11', `${node} gives up its store id, and no disk was rolled back`);
     this.events.stepped?.(process, effects);
   }
 
@@ -469,8 +481,11 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${disk.node} acknowledges ${seq} and has not stored it`);
     const held = this.known.get(machine.view.outline.reignAt(index))?.get(index)?.holders ?? [];
     const stores = this.reportedStores.get(machine);
-    const isHolder = (node: string): boolean =>
-      held.includes(`${node}/${node === disk.node ? disk.store : (stores?.get(node) ?? '')}`);
+    const isHolder = (node: string): boolean => {
+      if (node === disk.node) return held.includes(`${node}/${disk.store}`);
+      const { last = '', timely = '' } = stores?.get(node) ?? {};
+      return held.includes(`${node}/${last}`) || held.includes(`${node}/${timely}`);
+    };
     const nonHolders = acks.filter((node) => !isHolder(node));
     if (nonHolders.length > 0)
       throw new Violation('S3', `${seq} is acknowledged in the name of ${nonHolders.join(', ')}, which never held it`);
@@ -515,8 +530,12 @@ export class LogChecker implements Watcher {
   /** Records the store that a member has reported to this master. The member's acks count for that store. */
   private recordStore(machine: object, message: WireMessage): void {
     if (message.type !== 'ack' && message.type !== 'join' && message.type !== 'heartbeat') return;
-    const stores = this.reportedStores.get(machine) ?? new Map<string, string>();
-    stores.set(message.node, message.store);
+    const { node, store } = message;
+    const stores = this.reportedStores.get(machine) ?? new Map<string, ReportedStores>();
+    const known = stores.get(node);
+    if (known?.last === store && known.timely === store) return;
+    const isTimely = this.processes.keys().some((disk) => disk.node === node && disk.store === store);
+    stores.set(node, { last: store, timely: isTimely ? store : (known?.timely ?? store) });
     this.reportedStores.set(machine, stores);
   }
 }

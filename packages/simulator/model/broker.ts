@@ -2,6 +2,7 @@
  * Models RabbitMQ, with the faults that the nodes must tolerate:
  *
  * - A connection keeps its messages in order in each direction, and promises nothing more (connection.ts).
+ * - A message of any type reaches its queue late, or a second time (stragglers.ts).
  * - A published batch reaches some queues before others, or reaches only some of them.
  * - Confirms are late, grouped, lost or negative.
  * - Unsettled deliveries are redelivered (entries-queue.ts).
@@ -21,6 +22,7 @@ import type { Envelope } from './envelope';
 import { ExclusiveQueues } from './exclusive-queues';
 import type { Faults } from './faults';
 import type { Hosts } from './hosts';
+import { Stragglers } from './stragglers';
 
 /**
  * The result of a publish. `lost` means that the confirm was lost, and `returned` that no queue was bound.
@@ -53,6 +55,7 @@ export class BrokerModel {
    */
   carrier: Carrier | null = null;
   readonly exclusive: ExclusiveQueues;
+  readonly stragglers: Stragglers;
   /** The host whose broker does not respond (`silenceHost`), or null if there is none. */
   private silentHost: number | null = null;
   private readonly connections = new Set<Connection>();
@@ -68,7 +71,10 @@ export class BrokerModel {
     private readonly faults: Faults,
     readonly hosts: Hosts,
   ) {
-    this.exclusive = new ExclusiveQueues({ timeline, random, faults, hosts, hasAlarm: () => this.isBlocked });
+    const stragglers = new Stragglers(timeline, random.split('stragglers'), faults);
+    const hasAlarm = (): boolean => this.isBlocked;
+    this.stragglers = stragglers;
+    this.exclusive = new ExclusiveQueues({ timeline, random, faults, hosts, stragglers, hasAlarm });
   }
 
   /** Opens a connection, or returns null if the node's broker is down or silent. */
@@ -273,7 +279,7 @@ export class BrokerModel {
       connection.queueAt.set(node, arrivalAt);
       lastArrivalAt = Math.max(lastArrivalAt, arrivalAt);
       timeline.at(arrivalAt, () => {
-        if (stops === this.stops) this.enqueue(node, envelope);
+        if (stops === this.stops) this.stragglers.carry(envelope, () => this.enqueue(node, envelope));
       });
     }
     const confirmAt = lastArrivalAt + this.randomDelay(faults.confirmMs);

@@ -13,6 +13,7 @@ import type { Connection } from './connection';
 import type { Envelope } from './envelope';
 import type { Faults } from './faults';
 import type { Hosts } from './hosts';
+import type { Stragglers } from './stragglers';
 
 export type Receiver = (envelope: Envelope) => void;
 
@@ -35,6 +36,7 @@ interface Parts {
   readonly random: SeededRandom;
   readonly faults: Faults;
   readonly hosts: Hosts;
+  readonly stragglers: Stragglers;
   readonly hasAlarm: () => boolean;
 }
 
@@ -94,6 +96,10 @@ export class ExclusiveQueues {
    * Sends a message to a queue. The message is dropped if the queue is missing, unconsumed or unreachable.
    */
   send(from: Connection, name: string, envelope: Envelope): void {
+    this.parts.stragglers.carry(envelope, () => this.deliver(from, name, envelope));
+  }
+
+  private deliver(from: Connection, name: string, envelope: Envelope): void {
     const { random, faults, hosts } = this.parts;
     const { connection: to, receiver = null } = this.queues.get(name) ?? {};
     if (to === undefined || receiver === null) return;

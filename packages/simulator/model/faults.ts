@@ -32,6 +32,10 @@ export interface Faults {
    * A real one can expire, or be dropped from a full queue.
    */
   controlLossRate: number;
+  /** The probability that a message of any type arrives late, or a second time (stragglers.ts). */
+  stragglerRate: number;
+  /** The longest delay of such a message. */
+  stragglerMs: number;
   /** The longest time until the broker notices a broken connection and deletes its exclusive queues. */
   brokerNoticesMs: number;
   /** The longest time until the node notices a broken connection. */
@@ -81,6 +85,8 @@ export const CALM: Readonly<Faults> = {
   confirmGroupMs: 0,
   requeueToBackRate: 0,
   controlLossRate: 0,
+  stragglerRate: 0,
+  stragglerMs: 0,
   brokerNoticesMs: 0,
   nodeNoticesMs: 0,
   reconnectMs: 500,

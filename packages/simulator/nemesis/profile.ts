@@ -145,6 +145,8 @@ export interface ProfileWish {
   readonly wild?: boolean;
   readonly streams?: boolean;
   readonly oldLog?: boolean;
+  /** Whether the broker delivers messages of every type late or twice. */
+  readonly stragglers?: boolean;
   /** Whether the run ends on slow disks and links. True also raises the limits, so that large appends fit. */
   readonly slow?: boolean;
   /**
@@ -168,12 +170,14 @@ const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
 /** The share of the runs with disks that begin with a log of format 2. */
 const OLD_LOG_SHARE = 0.15;
+/** The share of the runs in which the broker delivers messages of every type late or twice. */
+const STRAGGLERS_SHARE = 0.35;
 const DEFAULT_LIMITS = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const cluster = withTimers(drawCluster(random, wish), wish, random);
   const hasOldLog = !cluster.inMemory && (wish.oldLog ?? random.split('old log').chance(OLD_LOG_SHARE));
-  const profile = { ...cluster, hasOldLog };
+  const profile = withStragglers({ ...cluster, hasOldLog }, wish, random.split('stragglers'));
   const streams = random.split('streams');
   // The chance is drawn even if the wish decides, so that the wish does not shift the draws in `withStreams`.
   const hasStreams = streams.chance(STREAMS_SHARE);
@@ -198,6 +202,13 @@ function withTimers(profile: Profile, { timers }: ProfileWish, random: SeededRan
   // These runs use the product's tick. Other runs save steps with longer ticks, but with short timers each
   // such tick would look like a pause of the process.
   return { ...profile, tickMs: 20, timers: Object.fromEntries(nodes.map((node) => [node, timerRandom.pick(choices)])) };
+}
+
+function withStragglers(profile: Profile, wish: ProfileWish, random: SeededRandom): Profile {
+  const isDrawn = random.chance(STRAGGLERS_SHARE) && profile.name !== 'calm';
+  if (!(wish.stragglers ?? isDrawn)) return profile;
+  const stragglers = { stragglerRate: 0.05 + 0.45 * random.next(), stragglerMs: random.pick([300, 3_000, 10_000]) };
+  return { ...profile, faults: { ...profile.faults, ...stragglers } };
 }
 
 function withStreams(profile: Profile, random: SeededRandom): Profile {

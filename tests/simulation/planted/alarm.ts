@@ -15,7 +15,8 @@ interface Found {
  * The runs that a bug is looked for in. Unless the bug says otherwise, the roles of the nodes are fixed:
  * a bug that only a rare run shows would need more seeds if any node could lead in some of them.
  */
-export function wishOf({ schedule, wild, promotable, slow, timers, oldLog, streams = false }: PlantedBug): ProfileWish {
+export function wishOf(bug: PlantedBug): ProfileWish {
+  const { schedule, wild, promotable, slow, timers, oldLog, stragglers, streams = false } = bug;
   return {
     streams,
     slow: slow ?? false,
@@ -23,6 +24,7 @@ export function wishOf({ schedule, wild, promotable, slow, timers, oldLog, strea
     ...(schedule === undefined ? {} : { schedule }),
     ...(wild === undefined ? {} : { wild }),
     ...(oldLog === undefined ? {} : { oldLog }),
+    ...(stragglers === undefined ? {} : { stragglers }),
     ...(timers === undefined ? {} : { timers }),
   };
 }

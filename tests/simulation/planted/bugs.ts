@@ -51,6 +51,7 @@ import { PLANTED_READ_BUGS } from './reads';
 import { PLANTED_REPAIR_BUGS } from './repair';
 import { PLANTED_ROLE_BUGS } from './roles';
 import { PLANTED_SLOWNESS_BUGS } from './slowness';
+import { PLANTED_STRAGGLER_BUGS } from './stragglers';
 import { PLANTED_STREAM_BUGS } from './streams';
 import { PLANTED_TRIM_BUGS } from './trims';
 import { PLANTED_UNSYNCED_BUGS } from './unsynced';
@@ -231,4 +232,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_LOCK_BUGS,
   ...PLANTED_REPAIR_BUGS,
   ...PLANTED_UNSYNCED_BUGS,
+  ...PLANTED_STRAGGLER_BUGS,
 ];
