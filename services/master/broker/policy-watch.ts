@@ -6,7 +6,7 @@
  *     member     None, because the member fetches whatever its queue drops or refuses.
  *     control    Any limit that a short backlog of acks, heartbeats and votes can reach.
  *     appends    Anything that drops a message, because the queue holds the only copy. That includes the
- *                queue's arguments and the broker's default delivery limit.
+ *                queue's declaration and the broker's default delivery limit.
  *     rejected   Anything that drops a message early, or is about to refuse messages. A refusal would
  *                hold up the append queue.
  */
@@ -51,6 +51,8 @@ export const queueSchema = z.object({
   operator_policy: z.string().nullish(),
   effective_policy_definition: z.unknown().optional(),
   arguments: z.unknown().optional(),
+  durable: z.boolean().optional(),
+  auto_delete: z.boolean().optional(),
   /** The effective limit of a quorum queue, since RabbitMQ 4.0: a number or `unlimited`. */
   delivery_limit: z.unknown().optional(),
 });
@@ -63,7 +65,7 @@ type Setting = readonly [name: string, value: unknown];
 const UNREACHABLE_DELIVERIES = 1_000_000;
 
 const APPENDS_ADVICE =
-  'it can drop confirmed appends; use no TTL, delivery-limit=2000000000, and overflow=reject-publish with a length limit';
+  'it can drop confirmed appends; use a durable queue without auto-delete or TTL, delivery-limit=2000000000, and overflow=reject-publish with a length limit';
 
 /** For each purpose of a queue, the function that picks the settings to report. */
 const REPORTED: Readonly<Record<QueuePurpose, (answer: QueueAnswer) => readonly Setting[]>> = {
@@ -142,13 +144,16 @@ function harmfulToRejected(answer: QueueAnswer): readonly Setting[] {
   });
 }
 
-/** Returns the limits that can drop a confirmed message. A length limit with `reject-publish` cannot. */
+/** Returns the settings that can drop a confirmed message. A length limit with `reject-publish` cannot. */
 function settingsThatDrop(answer: QueueAnswer): readonly Setting[] {
   const effective = typeof answer.delivery_limit === 'number' ? { 'delivery-limit': answer.delivery_limit } : {};
   const settings = [answer.effective_policy_definition, answer.arguments, effective].flatMap(limitsIn);
   const overflows = settings.filter(([name]) => name === 'overflow');
   const rejectsWhenFull = overflows.length > 0 && overflows.every(([, value]) => value === 'reject-publish');
   const lastByName = new Map(settings);
+  // The broker deletes an auto-delete queue, with its messages, whenever the master stops consuming.
+  if (answer.auto_delete === true) lastByName.set('auto-delete', true);
+  if (answer.durable === false) lastByName.set('durable', false);
   return [...lastByName].filter(([name]) => {
     if (name === 'delivery-limit') return answer.delivery_limit !== 'unlimited';
     if (name.startsWith('max-length')) return !rejectsWhenFull;

@@ -197,6 +197,8 @@ test.each([
   [{ effective_policy_definition: { 'max-length': 5, overflow: 'reject-publish' } }, []],
   [{ effective_policy_definition: { 'max-length': 5 }, arguments: { 'x-overflow': 'reject-publish' } }, []],
   [{ arguments: { 'x-expires': 9 } }, ['expires=9']],
+  [{ auto_delete: true, durable: false }, ['auto-delete=true, durable=false']],
+  [{ auto_delete: false, durable: true }, []],
   [{ delivery_limit: 20 }, ['delivery-limit=20']],
   [{ arguments: { 'x-delivery-limit': 2e9 }, delivery_limit: 2e9 }, []],
   [{ effective_policy_definition: { 'delivery-limit': -1 }, delivery_limit: 'unlimited' }, []],
