@@ -16,6 +16,7 @@ export function credentialWarnings({ http, broker }: Pick<NodeSettings, 'http' |
     ['HTTP_TLS_CLIENT_CA_FILE', certificate?.clientCa],
     ['HTTP_TLS_PEER_CERT_FILE', certificate?.peer?.file === certificate?.cert ? null : certificate?.peer?.file],
     ['AMQP_URL_FILE', broker.urlsFile?.file],
+    ['AMQP_CA_FILE', broker.caFile],
   ];
   return [...reloadWarnings(http), ...(http.grants?.startWarnings ?? []), ...replacedAmong(others)];
 }

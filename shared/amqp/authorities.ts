@@ -4,6 +4,7 @@
  * applies.
  */
 import { readCertificates } from '#process/certificate-files';
+import { observeFile } from '#process/file-kind';
 import type { Trace } from './trace';
 
 export class Authorities {
@@ -20,6 +21,7 @@ export class Authorities {
   /** Returns the certificates, or null for Node's default CAs. Throws if the file has never been usable. */
   read(): Buffer | null {
     if (this.file === null) return null;
+    observeFile(this.file);
     try {
       this.last = readCertificates(this.file);
       this.trouble = null;

@@ -60,7 +60,7 @@ test('only a file that stays empty or missing admits nobody, until it is filled 
   const revoked = await changed([
     (file) => rmSync(file),
     (file) => writeFileSync(file, ''),
-    (file) => writeFileSync(file, ' \r\n'),
+    (file) => writeFileSync(file, '\ufeff \r\n', 'utf16le'),
   ]);
   const kept = await changed([
     (file) => writeFileSync(file, '{\n"'),
