@@ -33,6 +33,7 @@ export const SECONDARY_HEALTH = z
       .strictObject({ node: z.string(), httpUrl: z.string() })
       .exactOptional()
       .describe('The master that it follows; absent: none was heard lately.'),
+    lastMaster: z.string().exactOptional().describe('While `master` is absent: the last master that it has heard.'),
     lagging: z
       .literal(true)
       .exactOptional()

@@ -55,6 +55,7 @@ export function secondaryHealth({
     log: identity === null ? null : logIdOf(identity),
     ...foreign,
     ...(master === null ? {} : { master }),
+    ...(master === null && view.lastLeader !== '' ? { lastMaster: view.lastLeader } : {}),
     format: view.outline.format,
     epoch,
     first,

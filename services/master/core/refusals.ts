@@ -15,6 +15,8 @@ export type { Refused };
  */
 const RETRY_AFTER_S = 1;
 
+export const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
+
 /** The state of the nodes at the time of a refusal. */
 export interface Situation {
   readonly quorum: Quorum;
@@ -41,7 +43,7 @@ export function noQuorum(situation: Situation, nodes: number, trouble?: string, 
   const detail =
     `An append needs a majority, ${quorum.required} of ${nodes} nodes, and ${quorum.alive} ` +
     `${quorum.alive === 1 ? 'is' : 'are'} alive. Missing: ${missing.map(describe).join(', ')}. ` +
-    `Appends are accepted again as soon as enough of them are reachable.${trouble === undefined ? '' : ` This master has no stable connection to the broker: ${trouble}.`}`;
+    `Appends are accepted again as soon as enough of them are reachable.${trouble === undefined ? '' : ` ${withoutBroker(trouble)}`}`;
   const { obstacle = null } = lost ?? {};
   const restarted =
     obstacle === null ? '' : ` If they have restarted, ${FORCE}. They cannot be readmitted, because ${obstacle}.`;
@@ -70,7 +72,7 @@ export function withoutVoters(voters: readonly string[], situation: Situation, l
   const sentences = [
     `A commit needs ${required} of the voters (${voters.join(', ')}), and fewer are up with their original store.`,
   ];
-  if (nodes.length > 0) sentences.push(`Back with a new store, which has no vote: ${nodes.map(nodeLabel).join(', ')}.`);
+  if (nodes.length > 0) sentences.push(withNewStores(nodes));
   if (missing.length > 0) sentences.push(`Missing: ${missing.map(describe).join(', ')}.`);
   if (nodes.length > 0 && obstacle !== null) sentences.push(`New stores are not readmitted, because ${obstacle}.`);
   if (isReadmitting) sentences.push('Appends are accepted again as soon as enough new stores have caught up.');
@@ -78,6 +80,38 @@ export function withoutVoters(voters: readonly string[], situation: Situation, l
     sentences.push('Appends are accepted again as soon as enough missing voters are back with their stores.');
   else sentences.push(`If the original stores are lost permanently, ${FORCE}.`);
   return refused('no-quorum', sentences.join(' '), situation);
+}
+
+/** The facts that explain why a majority of the voters does not answer a leader. */
+interface Silence {
+  /** The voters that have not answered with their original store. */
+  readonly silent: readonly string[];
+  /** The voters whose nodes have come back with another store. */
+  readonly lost: readonly string[];
+  readonly link: { readonly blocked: boolean; readonly trouble: string | null };
+}
+
+/** Builds the refusal of a read for which no majority has confirmed that this master still leads. */
+export function unconfirmed(situation: Situation, { silent, lost, link }: Silence): Refused {
+  const sentences = ['This answer needs a majority of the voters to confirm that this master still leads.'];
+  const named = silent
+    .filter((node) => !lost.includes(node))
+    .map((node) => situation.missing.find(({ id }) => id === node) ?? node)
+    .map((each) => (typeof each === 'string' ? nodeLabel(each) : describe(each)));
+  // A fault of the broker silences all voters, so it is named first.
+  if (link.blocked) sentences.push(ALARM);
+  else if (link.trouble !== null) sentences.push(withoutBroker(link.trouble));
+  if (named.length > 0) sentences.push(`No answer from: ${named.join(', ')}.`);
+  if (lost.length > 0) sentences.push(withNewStores(lost));
+  return refused('recovering', sentences.join(' '), situation);
+}
+
+function withoutBroker(trouble: string): string {
+  return `This master has no stable connection to the broker: ${trouble}.`;
+}
+
+function withNewStores(nodes: readonly string[]): string {
+  return `Back with a new store, which has no vote: ${nodes.map(nodeLabel).join(', ')}.`;
 }
 
 /** Returns a message that names the full disks and the remedy. */

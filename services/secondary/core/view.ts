@@ -163,6 +163,11 @@ export class SecondaryView {
     return httpUrl === null || this.parts.master.isSilent(now) ? null : { node, httpUrl };
   }
 
+  /** The name of the last master that has announced itself, or '' if none has since this role began. */
+  get lastLeader(): string {
+    return this.parts.master.lastLeader;
+  }
+
   /** The log that this node belongs to, as far as it knows, or null if the node is blank. */
   get identity(): Identity | null {
     return this.parts.ballot.identity;

@@ -49,7 +49,7 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const { stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
   // Only the master can serve a linearizable read, so the client gets a redirect, or 503 if no master is
   // heard.
-  const linearize = async (ctx: Context) => masterOrNone(secondary.masterUrl(), ctx);
+  const linearize = async (ctx: Context) => masterOrNone(secondary, ctx);
   const { backups, reader } = secondary;
   const reads = addReadingRoutes(router, { role: 'secondary', reader, stopping, linearize, ...http.limits });
   // The status `differs` means that this node's log differs from the master's.

@@ -12,10 +12,14 @@ import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { sendRefusal } from '#http/refusal';
 import { MASTER_ROUTES } from '#node/peers/master-only';
+import { nodeLabel } from '#protocol/node-label';
+import type { SecondaryHealth } from '../health-schema';
 import type { SecondaryPort } from './ports';
 
 /** The `Retry-After` while no master is heard, in seconds. An election takes about that long. */
 const RETRY_AFTER_S = 1;
+
+type Follower = Pick<SecondaryPort, 'masterUrl' | 'health'>;
 
 const PATH_PARAMS = {
   id: z.string().describe('Node id.'),
@@ -45,28 +49,31 @@ export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
   ),
 );
 
-export function addMasterRoutes(router: Router, secondary: Pick<SecondaryPort, 'masterUrl'>): void {
+export function addMasterRoutes(router: Router, secondary: Follower): void {
   // `readsQuery` exempts these routes from the refusal of unknown query parameters, which the master checks.
-  const redirect = readsQuery((ctx: Context) => sendElsewhere(ctx, secondary.masterUrl()));
+  const redirect = readsQuery((ctx: Context) => sendRefusal(ctx, masterOrNone(secondary, ctx)));
   for (const path of MASTER_ROUTES.get) router.get(path, redirect);
   for (const path of MASTER_ROUTES.post) router.post(path, redirect);
   for (const path of MASTER_ROUTES.put) router.put(path, redirect);
   for (const path of MASTER_ROUTES.delete) router.delete(path, redirect);
 }
 
-function sendElsewhere(ctx: Context, master: string | null): Promise<void> {
-  return sendRefusal(ctx, masterOrNone(master, ctx));
+/** Returns the problem for a request that only the master can serve: a redirect, or 503. */
+export function masterOrNone(secondary: Follower, request: Pick<Context, 'url' | 'req'>): Problem {
+  const master = secondary.masterUrl();
+  if (master !== null) return onlyAtMaster(master, request);
+  const detail = `this node is a secondary and has no contact with a master: ${causeAndAdvice(secondary.health())}`;
+  const headers = { 'Retry-After': String(RETRY_AFTER_S) };
+  return { kind: PROBLEM_KINDS.noMaster, detail, members: { stored: false }, headers };
 }
 
-/**
- * Returns the problem for a request that only the master can serve: a redirect, or 503.
- * @param master the master's URL, or null if no master is heard
- */
-export function masterOrNone(master: string | null, request: Pick<Context, 'url' | 'req'>): Problem {
-  if (master === null) {
-    const detail = 'this node is a secondary and has no contact with a master: retry once one is back or elected';
-    const headers = { 'Retry-After': String(RETRY_AFTER_S) };
-    return { kind: PROBLEM_KINDS.noMaster, detail, members: { stored: false }, headers };
-  }
-  return onlyAtMaster(master, request);
+/** A fault of the broker silences the master too, so it is named first. */
+function causeAndAdvice({ broker, lastMaster }: SecondaryHealth): string {
+  if (broker.blocked) return "the broker's memory or disk alarm is on. Retry once it has ended";
+  if (!broker.connected)
+    return `it has no connection to the broker${broker.trouble === undefined ? '' : ` (${broker.trouble})`}. Retry, or ask another node`;
+  const advice = 'once one is back or elected, which needs a majority of the voters';
+  return lastMaster === undefined
+    ? `retry ${advice}`
+    : `${nodeLabel(lastMaster)} has led last, and is silent. Retry ${advice}`;
 }

@@ -124,6 +124,10 @@ testWithPrivateNode(
         expect(refused.json().detail).toMatch(/alarm/);
         expect(Number(refused.headers['retry-after'])).toBeGreaterThan(0);
       });
+      for (const node of [cluster.master, cluster.node(VICTIM)])
+        await eventually(`${node.id} refuses a linearizable read with the reason`, async () =>
+          expect((await node.get('/messages?linearizable=true')).json().detail).toMatch(/alarm/),
+        );
       expect((await cluster.master.get('/readyz')).status).toBe(503);
       expect((await cluster.master.entries()).length).toBeGreaterThan(0);
     });

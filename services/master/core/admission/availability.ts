@@ -11,6 +11,7 @@ import { nodeCount } from '#protocol/write-concern';
 import type { LockOwner } from '../broker-link';
 import type { Quorum } from '../quorum';
 import {
+  ALARM,
   type LostVoters,
   noQuorum,
   type Refused,
@@ -29,7 +30,6 @@ const WAITERS_MAX = 100_000;
  * a trim record that would free space.
  */
 const RESERVE_PAUSE_MS = 3_000;
-const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
 
 /** The facts about a master that decide its availability. `MasterView` (view.ts) provides them. */
 export interface AvailabilityFacts {

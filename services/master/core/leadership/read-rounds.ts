@@ -154,15 +154,15 @@ export class ReadRounds {
    * Refuses the reads that began before `time`, except ordered ones. The refusal of an append includes the
    * read's `fate`, which tells the client whether an earlier attempt may have stored the entries.
    */
-  refuseBefore(time: number, refusal: () => Refused, out: MasterEffect[]): void {
+  refuseBefore(time: number, refusal: (round: number) => Refused, out: MasterEffect[]): void {
     const oldest = this.waiting[0];
     if (oldest === undefined || oldest.since >= time) return;
     const isLate = ({ since, result }: Read): boolean => since < time && !this.ordered.has(result.request);
     const late = this.waiting.filter(isLate);
     this.waiting = this.waiting.filter((read) => !isLate(read));
-    for (const { result, fate } of late) {
-      if (result.do === 'reply') out.push({ ...result, reply: refusal() });
-      else out.push({ ...result, answer: { ...refusal(), ...fate } });
+    for (const { result, fate, round } of late) {
+      if (result.do === 'reply') out.push({ ...result, reply: refusal(round) });
+      else out.push({ ...result, answer: { ...refusal(round), ...fate } });
     }
   }
 

@@ -8,15 +8,17 @@ import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import type { Step } from '../events';
 import type { Leadership } from '../leadership/leadership';
-import { type Refused, refused } from '../refusals';
+import { type Refused, unconfirmed } from '../refusals';
 import type { MasterState } from '../state';
-
-const UNCONFIRMED =
-  'This answer needs a majority of the voters to confirm that this master still leads, and too few have answered.';
 
 export function beginRead(state: MasterState, leadership: Leadership, request: number, step: Step): void {
   const effect = { do: 'reply', to: 'readIndex', request } as const;
-  if (!state.membership.hasEnoughVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
+  const { membership } = state;
+  if (!membership.hasEnoughVoters)
+    return void step.out.push({
+      ...effect,
+      reply: refusal(state, step, ({ node }) => membership.votersUp.includes(node)),
+    });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
   // After the reply, the HTTP route waits until `head` is committed. The master batches records that nobody
@@ -41,7 +43,8 @@ export function answerReads(state: MasterState, { reads }: Leadership, step: Ste
   // (members/readmission.ts).
   if (reads.takeLockConfirmation(isConfirmed)) state.readmission.trustLock();
   reads.release(isConfirmed, step.out);
-  reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, () => unconfirmed(state, step), step.out);
+  const refuse = (round: number): Refused => refusal(state, step, (voter) => hasAnswered(voter, round));
+  reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, refuse, step.out);
   return reads.isDue;
 }
 
@@ -60,6 +63,7 @@ export function promptVoters({ membership, self }: MasterState, { reads }: Leade
   return null;
 }
 
-function unconfirmed({ membership }: MasterState, { now }: Step): Refused {
-  return refused('recovering', UNCONFIRMED, membership.situation(now));
+function refusal({ membership, broker }: MasterState, { now }: Step, isHeard: (voter: Voter) => boolean): Refused {
+  const silent = membership.configuration.voters.filter((voter) => !isHeard(voter)).map(({ node }) => node);
+  return unconfirmed(membership.situation(now), { silent, lost: membership.lostVoters, link: broker });
 }
