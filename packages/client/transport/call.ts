@@ -6,6 +6,7 @@
 import {
   abortedError,
   copyOf,
+  isRefusal,
   RefusedError,
   type RlogError,
   type Stored,
@@ -164,8 +165,9 @@ export class Call {
     this.isInFlight = false;
     if (error !== null) this.contact?.recordFailure(error);
     this.mayBeStored ||= error === null || mayHaveStored(verdictOf(error));
-    if (error instanceof RefusedError && mayDifferOnRetry(error)) this.refusal = { error, failuresSince: 0 };
-    else if (this.refusal !== null) this.refusal.failuresSince += 1;
+    if (this.refusal !== null) this.refusal.failuresSince += 1;
+    if (error instanceof RefusedError && mayDifferOnRetry(error) && this.betterThan(error) === null)
+      this.refusal = { error, failuresSince: 0 };
   }
 
   /** Records that a copy was sent. The copy may take effect, whatever the answer to the original says. */
@@ -224,17 +226,14 @@ export class Call {
 
   /**
    * Returns the failure that best explains why the call ends with `error`. The last attempt may have met a
-   * node that is down. It is more useful to know that another node refused the token, said why the log is
+   * node that is down or does not lead. It is more useful to know that another node refused the token, said why the log is
    * unavailable, or kept the call waiting in silence.
    */
   causeOf(error: RlogError): RlogError {
-    const { refusal } = this;
     // `denial` has the last 401, and `silence` is the error for the longest recent silence.
-    const { denial, silence, nodes: addressCount } = this.retries;
+    const { denial, silence } = this.retries;
     if (denial !== null && isRetriable(error)) return denial.error;
-    // A round tries each address once. A refusal from an earlier round may no longer be true.
-    const isOfThisRound = refusal !== null && refusal.failuresSince > 0 && refusal.failuresSince < addressCount;
-    const cause = isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
+    const cause = this.betterThan(error) ?? error;
     if (silence === null || !(isRetriable(cause) || cause instanceof TimeoutError)) return cause;
     return cause instanceof UnreachableError ? silence : copyOf(cause, `${cause.message}; ${silence.message}`);
   }
@@ -243,6 +242,18 @@ export class Call {
     this.cancelTimer?.();
     this.unwatch?.();
     this.contact?.end(!this.hasFailed);
+  }
+
+  /**
+   * Returns an earlier refusal that says more than `error`, or null. Any refusal says more than an unreachable
+   * node, and the master's says more than that of a node which does not lead.
+   */
+  private betterThan(error: RlogError): RefusedError | null {
+    const { refusal, retries } = this;
+    // A round tries each address once. A refusal from an earlier round may no longer be true.
+    if (refusal === null || refusal.failuresSince === 0 || refusal.failuresSince >= retries.nodes) return null;
+    const saysMore = error instanceof UnreachableError || (isOfFollower(error) && !isOfFollower(refusal.error));
+    return saysMore ? refusal.error : null;
   }
 
   /**
@@ -284,4 +295,9 @@ export class Call {
     if (this.kind.effect === 'read') return false;
     return storedAfter(verdictOf(error), { mayBeStored: this.mayBeStored, mayBeRepeat: this.kind.hasGivenId === true });
   }
+}
+
+/** Whether the error is the refusal of a node that does not lead, and so cannot know what hinders the master. */
+function isOfFollower(error: RlogError): boolean {
+  return isRefusal(error, 'no-master') || isRefusal(error, 'standby');
 }

@@ -42,6 +42,19 @@ describe.each(CALLS)('%s', (name, run) => {
     expect(ended).toMatchObject({ name: 'RefusedError', kind: 'no-quorum', stored: false });
   });
 
+  it.each(['a', 'b', 'c'])('reports the refusal of the master %s rather than that of a secondary', async (host) => {
+    const answer = async (url) =>
+      problem(url.startsWith(`http://${host}/`) ? 'no-quorum' : 'no-master', 503, { stored: false });
+    const log = connect(answer, { urls: ['http://a', 'http://b', 'http://c'], retryMs: 2_000 });
+    expect(await endWithin(5_000, run(log, {}))).toMatchObject({ kind: 'no-quorum', stored: false });
+  });
+
+  it('does not report the refusal of a master that has stepped down since', async () => {
+    let count = 0;
+    const answer = async () => problem(count++ === 0 ? 'no-quorum' : 'no-master', 503, { stored: false });
+    expect(await endWithin(5_000, run(connect(answer, { retryMs: 2_000 }), {}))).toMatchObject({ kind: 'no-master' });
+  });
+
   it('ends at its deadline when a live node never answers, and waits without one', async () => {
     const log = () => connect(async (url, init) => (isProbe(url) ? new Response() : silent(init)));
     expect(await endWithin(6_001, run(log(), { timeoutMs: 5_000 }))).toMatchObject({ name: 'TimeoutError' });
