@@ -52,6 +52,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     setBusy: (isBusy) => driver.setBusy(isBusy),
     awaitConcern: (request, client) => requests.awaitConcern(request, client),
     confirmRead: () => pending.ask<'readIndex'>((request) => ({ type: 'readIndex', request })),
+    commitObstacle: () => view.commitObstacle(performance.now()),
     replication: (seq) => view.replication(seq),
     history: (seq) => history.of(seq),
     leaderUrl: () => (view.phaseName === 'standby' ? redirectBaseOf(view.otherLeader) : null),

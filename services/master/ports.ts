@@ -60,6 +60,8 @@ export interface MasterPort {
    * Resolves within UNHEALTHY_AFTER_MS.
    */
   confirmRead(): Promise<ReadIndex>;
+  /** Returns the outage that keeps this master from committing its entries, or null if it knows of none. */
+  commitObstacle(): Refused | null;
   /** Returns the timeline of the entry, or null if none is kept for it. */
   history(seq: number): Biography | null;
   health(): MasterHealth;

@@ -17,12 +17,21 @@ export class ConcurrencyLimit {
     private readonly what: string,
   ) {}
 
+  get isFull(): boolean {
+    return this.taken >= this.max;
+  }
+
+  /** Returns the error (503 `overloaded`) for a request that finds no free slot. */
+  refusal(): ProblemError {
+    return new ProblemError(overloaded(`${this.max} ${this.what} already`));
+  }
+
   /**
    * Takes `count` slots. One free slot is enough, so the total can exceed `max`. Throws a `ProblemError` (503
    * `overloaded`) if no slot is free.
    */
   take(count = 1): void {
-    if (this.taken >= this.max) throw new ProblemError(overloaded(`${this.max} ${this.what} already`));
+    if (this.isFull) throw this.refusal();
     this.taken += count;
   }
 
@@ -46,11 +55,24 @@ export class ConcurrencyLimit {
 }
 
 /**
- * Creates the node-wide limit on waiting requests. These include reads that wait for a seq or a read round,
- * requests for an entry's replication, membership changes and trims. Appends do not count.
+ * Gives each kind of request a limit of its own.
+ *
+ * During an outage, the requests of one kind pile up until their limit is reached. With a shared limit, they
+ * would lock out requests that the outage does not affect, and the operator's command that would end it.
  */
-export function waitingLimit(max: number): ConcurrencyLimit {
-  return new ConcurrencyLimit(max, 'requests wait here');
+export class KindLimits {
+  private readonly limits = new Map<string, ConcurrencyLimit>();
+
+  constructor(private readonly max: number) {}
+
+  /**
+   * Returns the limit of one kind.
+   * @param what names the kind, and describes it as for `ConcurrencyLimit`. Limits are never deleted, so a
+   * client must not be able to make up new names.
+   */
+  of(what: string): ConcurrencyLimit {
+    return this.limits.getOrInsertComputed(what, () => new ConcurrencyLimit(this.max, what));
+  }
 }
 
 /** Returns the problem (503) for a request that exceeds a limit of this node. `detail` names the limit. */

@@ -73,7 +73,7 @@ const ELECTION_MS_MIN = 10 * TICK_MS;
 export interface ClientLimits {
   /**
    * The maximum number of concurrent clients. Each kind is counted separately: tails that follow the log,
-   * reads that are being sent, and requests that wait for something other than their own append.
+   * reads that are being sent, and each kind of request that waits for something other than its own append.
    */
   readonly readersMax: number;
   /** The size of the safe pool for large chunks that readers have not received yet. Tails have their own. */

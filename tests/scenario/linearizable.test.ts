@@ -45,6 +45,23 @@ test('one follower of two is enough, and none is not', () => {
   expect(read(cluster, 'master').answer).toMatchObject({ outcome: 'refused', problem: 'recovering' });
 });
 
+test('a refusal names the silent voters, both before and after they are suspected', () => {
+  const cluster = ready();
+  cluster.kill('secondary-1', 'secondary-2');
+  const named = { detail: expect.stringMatching(/No answer from: secondary-1.*, secondary-2/) };
+  expect([read(cluster, 'master').answer, read(cluster, 'master').answer]).toMatchObject([named, named]);
+});
+
+test('a refusal names the alarm of the broker, which also keeps entries from being committed', () => {
+  const cluster = ready();
+  const obstacle = () => cluster.masterMachine.view.commitObstacle(cluster.now);
+  expect(obstacle()).toBeNull();
+  cluster.kill('secondary-1', 'secondary-2');
+  cluster.tellMaster('master', { type: 'blocked', blocked: true });
+  const named = { detail: expect.stringContaining('alarm') };
+  expect([read(cluster, 'master').answer, obstacle()]).toMatchObject([named, named]);
+});
+
 describe('reads that follow each other closely', () => {
   afterEach(() => jest.restoreAllMocks());
 

@@ -430,6 +430,15 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /**
+   * Returns the refusal that names an outage which keeps the stored entries from being committed, or null if
+   * there is none. Load is no such outage, and neither is a full disk of this node alone.
+   */
+  commitObstacle(now: number): Refused | null {
+    const isHindered = this.state.broker.blocked || !this.hasEnoughVoters || this.state.membership.lacksSpace;
+    return isHindered ? this.refusal(now) : null;
+  }
+
+  /**
    * Returns whether this master should stay with its broker, rather than try the next one, when it hears no
    * other node. It should if it can still commit entries, or if an operator waits for a force, which the loss
    * of the lock would revoke.

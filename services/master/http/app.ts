@@ -8,7 +8,7 @@ import type { Context } from 'koa';
 import type { Logger } from 'pino';
 import { createHttpApp, type HttpAdapterSettings } from '#http/app';
 import { BodyBudget } from '#http/body/raw';
-import { waitingLimit } from '#http/concurrency-limit';
+import { KindLimits } from '#http/concurrency-limit';
 import { ownLogId } from '#http/expected-log';
 import type { Operations } from '#http/openapi/operation';
 import { addDocumentRoutes } from '#http/pages/document-routes';
@@ -26,7 +26,7 @@ import type { WriteConcern } from '#protocol/write-concern';
 import type { MasterPort } from '../ports';
 import { BusyPeriod } from './append/busy-period';
 import { addAppendRoute } from './append/route';
-import { confirmRead } from './confirm-read';
+import { commitObstacleOf, confirmRead } from './confirm-read';
 import { addHistoryRoute } from './history-route';
 import { addLeaseRoutes, isConsumerActive } from './lease-routes';
 import { addMemberRoutes } from './member-routes';
@@ -63,7 +63,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   const { bodyBytesMax } = http;
   const budget = new BodyBudget(Math.max(bodyBytesMax, settings.inFlightBytesMax ?? 4 * bodyBytesMax));
   const { readersMax, waitMsMax, stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
-  const waits = waitingLimit(readersMax);
+  const waits = new KindLimits(readersMax);
   const busy = new BusyPeriod(master);
   const limits = { messageBytesMax, bodyBytesMax, budget, stalledMs };
   addAppendRoute(router, { master, defaultWriteConcern, ...limits, hasGrants: http.grants !== undefined, busy });
@@ -73,8 +73,8 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     role: 'master',
     reader: master.reader,
     stopping,
-    waits,
     linearize,
+    commitObstacle: () => commitObstacleOf(master),
     isActive,
     ...http.limits,
   });
@@ -82,7 +82,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     backups: master.backups,
     reader: master.reader,
     reads,
-    linearize: (ctx) => waits.within(() => linearize(ctx)),
+    linearize: (ctx) => waits.of('backups wait for a confirmation').within(() => linearize(ctx)),
     stopping,
   });
   addReplicationRoute(router, { master, defaultWriteConcern, waits, waitMsMax });

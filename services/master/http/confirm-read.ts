@@ -18,3 +18,9 @@ export async function confirmRead(
   const leader = master.leaderUrl();
   return leader !== null ? onlyAtMaster(leader, request) : refusedProblem(answer);
 }
+
+/** Returns the problem (503) for a confirmed read whose head an outage keeps from being committed, or null. */
+export function commitObstacleOf(master: Pick<MasterPort, 'commitObstacle'>): Problem | null {
+  const refusal = master.commitObstacle();
+  return refusal && refusedProblem(refusal);
+}

@@ -10,7 +10,7 @@ import type { Context } from 'koa';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
 import { createSmallBodyReader } from '#http/body/small-json';
-import type { ConcurrencyLimit } from '#http/concurrency-limit';
+import type { KindLimits } from '#http/concurrency-limit';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, sendProblem } from '#http/problem';
 import { parseBody, requestFaults } from '#http/request-faults';
 import { NAME_PATTERN } from '#protocol/topology';
@@ -35,8 +35,8 @@ const FORCE_RETRY_AFTER_S = 1;
 interface MemberRoutesOptions {
   readonly master: MasterPort;
   readonly logName: string;
-  /** The limit on the number of requests that wait, here for a change to be committed. */
-  readonly waits: ConcurrencyLimit;
+  /** Limits the requests that wait for a change to be committed. */
+  readonly waits: KindLimits;
   /** The limits for reading a body. `createSmallBodyReader` lowers the size limit further. */
   readonly bounds: BodyBounds;
 }
@@ -58,7 +58,7 @@ export function addMemberRoutes(router: Router, options: MemberRoutesOptions): v
   router.get('/members/:id', (ctx, next) => (ctx.params.id === 'force' ? next() : sendMember(ctx)));
   router.delete('/members/:id', async (ctx) => {
     const id = ctx.params.id ?? '';
-    const change = await waits.within(() => master.removeMember(id));
+    const change = await waits.of('removals wait').within(() => master.removeMember(id));
     if (change.outcome === 'done') ctx.status = 204;
     else sendUnchanged(ctx, id, change);
   });
@@ -83,7 +83,7 @@ function addAdmitRoute(router: Router, { master, waits }: MemberRoutesOptions, r
     const request = parseBody(ADMIT, body.value);
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, ADMIT)));
     const { id } = request.data;
-    const change = await waits.within(() => master.admitMember(id));
+    const change = await waits.of('admissions wait').within(() => master.admitMember(id));
     if (change.outcome !== 'done') return sendUnchanged(ctx, id, change);
     ctx.status = change.isNew ? 201 : 200;
     ctx.set('Location', `/members/${id}`);
@@ -104,7 +104,7 @@ function addTransferRoute(router: Router, { master, waits }: MemberRoutesOptions
     if ('problem' in body) return sendProblem(ctx, body.problem);
     const request = parseBody(TRANSFER, body.value);
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, TRANSFER)));
-    const change = await waits.within(() => master.transfer(request.data.to ?? null));
+    const change = await waits.of('transfers wait').within(() => master.transfer(request.data.to ?? null));
     if (change.outcome === 'refused') return sendProblem(ctx, refusedProblem(change));
     const leader = change.outcome === 'done' ? change : master.report().leader;
     // A transfer to the master itself changes nothing, and counts as a success.
@@ -163,7 +163,11 @@ function addForceRoutes(router: Router, { master, logName, waits }: MemberRoutes
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, schema)));
     const { log, plan, dryRun } = request.data;
     if (dryRun === true) return sendPlans(ctx);
-    sendForced(ctx, await waits.within(() => master.force(log === logName ? 'best' : 'new', plan)), log);
+    sendForced(
+      ctx,
+      await waits.of('forces wait').within(() => master.force(log === logName ? 'best' : 'new', plan)),
+      log,
+    );
     return undefined;
   });
 }

@@ -8,15 +8,16 @@
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
-import type { ConcurrencyLimit } from '#http/concurrency-limit';
+import type { KindLimits } from '#http/concurrency-limit';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
 import { noSuchEntry, permitSeq, seqParameter } from '#http/reading/entry-route';
 import { setPosition } from '#http/reading/headers';
 import { HttpWaitingClient, WAIT_MS_MAX } from '#http/wait-signal';
 import { REPLICATION_QUERY } from '#node/append/wait-query';
-import type { WriteConcern } from '#protocol/write-concern';
+import { requiredAcks, type WriteConcern } from '#protocol/write-concern';
 import { committedAt, problemOfOutcome } from '../appends/answer';
+import type { ConcernRequest, Outcome } from '../core/append';
 import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
 import { requireHeld } from './held-positions';
@@ -25,8 +26,8 @@ interface ReplicationOptions {
   readonly master: MasterPort;
   /** The write concern of a request that gives `timeoutMs` but no `w`. */
   readonly defaultWriteConcern: WriteConcern;
-  /** The limit on the number of requests that wait. */
-  readonly waits: ConcurrencyLimit;
+  /** Limits the requests that wait. */
+  readonly waits: KindLimits;
   /** The longest that a request may wait, whatever its `timeoutMs`. */
   readonly waitMsMax: number;
 }
@@ -39,7 +40,7 @@ export function addReplicationRoute(router: Router, options: ReplicationOptions)
 }
 
 async function sendReplication(ctx: Context, options: ReplicationOptions): Promise<void> {
-  const { master, defaultWriteConcern, waits, waitMsMax } = options;
+  const { master, defaultWriteConcern, waitMsMax } = options;
   const seq = seqParameter(ctx.params.seq);
   const query = parseQuery(REPLICATION_QUERY, ctx.query);
   if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
@@ -54,7 +55,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
   const leftMs = Math.max(0, Math.ceil(deadline - performance.now()));
   const request = { seq, writeConcern: w ?? defaultWriteConcern, timeoutMs: leftMs };
-  const outcome = await waits.within(() => master.awaitConcern(request, new HttpWaitingClient(ctx.res)));
+  const outcome = await awaitWithinLimit(ctx, request, options);
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (outcome === null || outcome.outcome === 'trimmed') throw noSuchEntry(seq, master.reader.position());
   if (outcome.outcome === 'acknowledged') return sendState(ctx, master, seq, outcome.w);
@@ -63,6 +64,24 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   const { members = {}, ...problem } = problemOfOutcome(outcome, committedAt(master));
   const { stored, ...others } = members;
   return sendProblem(ctx, { ...problem, members: stored === false ? others : members });
+}
+
+/**
+ * Waits for the write concern. Each number of nodes has its own limit, so that waits for a node that is down
+ * leave room for waits for a majority. At the limit, a request is answered only if it needs no wait.
+ */
+async function awaitWithinLimit(
+  ctx: Context,
+  request: ConcernRequest,
+  { master, waits }: ReplicationOptions,
+): Promise<Outcome | null> {
+  const nodes = master.nodes().length;
+  const limit = waits.of(`requests wait for w=${Math.min(requiredAcks(request.writeConcern, nodes), nodes)}`);
+  const client = new HttpWaitingClient(ctx.res);
+  if (!limit.isFull) return limit.within(() => master.awaitConcern(request, client));
+  const outcome = await master.awaitConcern({ ...request, timeoutMs: 0 }, client);
+  if (outcome?.outcome === 'unresolved' && outcome.problem === 'write-concern-timeout') throw limit.refusal();
+  return outcome;
 }
 
 /**

@@ -3,7 +3,7 @@ import type Router from '@koa/router';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
 import { createSmallBodyReader } from '#http/body/small-json';
-import type { ConcurrencyLimit } from '#http/concurrency-limit';
+import type { KindLimits } from '#http/concurrency-limit';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
@@ -27,11 +27,7 @@ export const TRIM = z.strictObject(
 
 export function addTrimRoute(
   router: Router,
-  {
-    master,
-    waits,
-    bounds,
-  }: { readonly master: MasterPort; readonly waits: ConcurrencyLimit; readonly bounds: BodyBounds },
+  { master, waits, bounds }: { readonly master: MasterPort; readonly waits: KindLimits; readonly bounds: BodyBounds },
 ): void {
   const readBody = createSmallBodyReader(bounds);
   router.post('/log/trim', async (ctx) => {
@@ -40,7 +36,7 @@ export function addTrimRoute(
     const request = parseBody(TRIM, body.value);
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, TRIM)));
     const { before, purge = false } = request.data;
-    const trim = await waits.within(() => master.trim(before, { purge }));
+    const trim = await waits.of('trims wait').within(() => master.trim(before, { purge }));
     if (trim.outcome === 'done') ctx.body = { first: trim.first, ...(purge && { purged: true }) };
     else sendProblem(ctx, problemOf(trim, before, master));
     return undefined;

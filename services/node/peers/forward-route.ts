@@ -7,7 +7,7 @@
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
-import type { ConcurrencyLimit } from '#http/concurrency-limit';
+import type { KindLimits } from '#http/concurrency-limit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { seqParameter } from '#http/reading/entry-route';
@@ -46,8 +46,8 @@ export interface ForwardParts {
   /** Returns the present state of this node. */
   readonly report: () => NodeReport;
   /** Limits the requests that wait for another node's response. */
-  readonly concurrency: ConcurrencyLimit;
-  /** Aborts when this node stops or changes its role, which ends all waits for other nodes. */
+  readonly limits: KindLimits;
+  /** Aborts when this node stops or changes its role, which ends the waits for other nodes. */
   readonly stopping: AbortSignal;
 }
 
@@ -65,9 +65,10 @@ async function forward(ctx: Context, template: string, parts: ForwardParts): Pro
   const { node = '' } = ctx.params;
   const path = `${pathOf(ctx, template)}${ctx.search}`;
   if (node === directory.self) return redirectHere(ctx, path);
-  const refusal = takeSlot(ctx, parts.concurrency);
+  const refusal = takeSlot(ctx, template, parts.limits);
   if (refusal !== null) return sendRefusal(ctx, refusal);
-  const signal = waitSignal(ctx.res, stopping);
+  // A transfer to this node changes its role before the former master answers, so that wait must go on.
+  const signal = waitSignal(ctx.res, template === '/members/transfer' ? undefined : stopping);
   const url = await find(node, ctx, parts, signal);
   if (url === null) return sendRefusal(ctx, unknownNode(node, directory));
   // A read names no log, because the console also shows the entries of a member that holds a foreign log.

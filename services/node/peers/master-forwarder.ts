@@ -9,11 +9,12 @@
 import type { Context } from 'koa';
 import type { Forward, HttpAdapterSettings } from '#http/app';
 import { basePathIn, withoutBasePath } from '#http/base-path';
-import { ConcurrencyLimit } from '#http/concurrency-limit';
+import { KindLimits } from '#http/concurrency-limit';
 import { FORWARDED_HEADER, isOutOfReach } from '#http/not-master';
 import { onClose } from '#http/on-close';
 import { isAppend, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { MAYBE_STORED_BEFORE, sendRefusal } from '#http/refusal';
+import { isLoopback } from '#process/loopback';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { type AskNode, askNodesWith, Unanswered, urlAt } from './ask-node';
 import { masterRouteOf } from './master-only';
@@ -62,15 +63,17 @@ export function forwardToMaster(parts: ForwarderParts): Forward | undefined {
 
 class MasterForwarder {
   private readonly ask: AskNode;
-  private readonly concurrency: ConcurrencyLimit;
+  private readonly limits: KindLimits;
+  private readonly isOnLoopback: boolean;
   private readonly peerUrls: ReadonlyMap<string, string>;
   /** The latest master. Requests that still wait for an earlier master keep their own `Target`. */
   private target: Target | null = null;
 
   constructor(private readonly parts: ForwarderParts) {
-    const { certificate = null, limits = CLIENT_LIMITS } = parts.http;
+    const { certificate = null, limits = CLIENT_LIMITS, host } = parts.http;
+    this.isOnLoopback = host !== undefined && isLoopback(host);
     this.ask = askNodesWith(certificate, { reusesConnections: true });
-    this.concurrency = new ConcurrencyLimit(limits.readersMax, 'forwarded requests are in flight');
+    this.limits = new KindLimits(limits.readersMax);
     this.peerUrls = new Map(Object.entries(parts.peerUrls ?? {}));
   }
 
@@ -84,14 +87,15 @@ class MasterForwarder {
     const route = masterRouteOf(ctx);
     if (route === null) return null;
     // `isOutOfReach` means that the master announces a loopback address, but the client has reached this node
-    // under another name. The master may then run on another machine, which that address does not reach.
-    const isUnreachable = !this.peerUrls.has(leader.node) && isOutOfReach(leader.httpUrl, ctx);
+    // under another name. The master may then run on another machine, which that address does not reach. If
+    // this node listens only on loopback, that name is merely what a local proxy has passed on.
+    const isUnreachable = !this.isOnLoopback && !this.peerUrls.has(leader.node) && isOutOfReach(leader.httpUrl, ctx);
     if (isUnreachable) return null;
-    return { route, answered: this.forward(ctx, this.targetOf(leader)) };
+    return { route, answered: this.forward(ctx, route, this.targetOf(leader)) };
   }
 
-  private async forward(ctx: Context, target: Target): Promise<void> {
-    const refusal = this.parts.stopping.aborted ? STOPPING : takeSlot(ctx, this.concurrency);
+  private async forward(ctx: Context, route: string, target: Target): Promise<void> {
+    const refusal = this.parts.stopping.aborted ? STOPPING : takeSlot(ctx, route, this.limits);
     if (refusal !== null) return sendRefusal(ctx, refusal);
     const signal = signalOf(ctx, target.watch);
     // The URL parser treats a backslash as a slash, so `..` after a backslash would lead to another path.

@@ -7,7 +7,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { hasBody } from '#http/body/rest';
-import type { ConcurrencyLimit } from '#http/concurrency-limit';
+import type { KindLimits } from '#http/concurrency-limit';
 import { LOG_HEADER } from '#http/expected-log';
 import { FORWARDED_HEADER } from '#http/not-master';
 import { onClose } from '#http/on-close';
@@ -53,8 +53,13 @@ interface Target {
 
 /**
  * Takes a slot until the client has its whole response, or has left. Returns the refusal if no slot is free.
+ * Each route has its own limit, and so have tails, which hold their slots for good.
+ * @param route the pattern of the route at the other node
  */
-export function takeSlot({ res }: Context, concurrency: ConcurrencyLimit): Problem | null {
+export function takeSlot(ctx: Context, route: string, limits: KindLimits): Problem | null {
+  const { res, method } = ctx;
+  const kind = ctx.get('Accept').includes('text/event-stream') ? 'tails' : 'requests';
+  const concurrency = limits.of(`${kind} of ${method} ${route} wait for another node`);
   try {
     concurrency.take();
   } catch (error) {

@@ -4,7 +4,7 @@
  */
 import type Router from '@koa/router';
 import type { HttpAdapterSettings } from '#http/app';
-import { ConcurrencyLimit } from '#http/concurrency-limit';
+import { KindLimits } from '#http/concurrency-limit';
 import type { NodeReport } from '#node/state/report';
 import { addStateRoute } from '#node/state/route';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -35,8 +35,7 @@ export function addConsoleRoutes(router: Router, parts: ConsoleParts): void {
   const launcher = typeof controlUrl === 'string' ? new Launcher(controlUrl) : null;
   const { stalledMs, readersMax } = { ...CLIENT_LIMITS, ...http.limits };
   const ask = askNodesWith(http.certificate ?? null);
-  const concurrency = new ConcurrencyLimit(readersMax, 'requests to other nodes are in flight');
   addStateRoute(router, { directory, report, launcher, ask, stalledMs, stopping });
-  addForwardRoutes(router, { directory, report, ask, concurrency, stopping });
+  addForwardRoutes(router, { directory, report, ask, limits: new KindLimits(readersMax), stopping });
   addLauncherRoutes(router, { launcher, self, stalledMs });
 }

@@ -9,7 +9,7 @@
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
-import { type ConcurrencyLimit, waitingLimit } from '../concurrency-limit';
+import { KindLimits } from '../concurrency-limit';
 import { permitRead } from '../grants/permit';
 import { invalidRequest, ProblemError } from '../problem';
 import { parseQuery, readsQuery } from '../query';
@@ -35,12 +35,10 @@ import { sendStreamPages } from './stream-pages';
 import { EntryTails } from './tail';
 
 /** Each omitted limit takes its default from `CLIENT_LIMITS`. */
-interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActive'> {
+interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActive'>, Pick<Reading, 'commitObstacle'> {
   readonly reader: LogReader;
   /** Aborts when the server stops. Waiting clients then get a problem (503). */
   readonly stopping: AbortSignal;
-  /** Limits the requests that wait until a seq is visible. If omitted, they get a limit of their own. */
-  readonly waits?: ConcurrencyLimit;
   /** Without this function, the node refuses linearizable reads. */
   readonly linearize?: Linearize;
   /** The value of `Rlog-Role` in finite reads of `GET /messages` and in `GET /stream-pages`. */
@@ -52,7 +50,8 @@ interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActiv
  */
 export function addReadingRoutes(router: Router, options: ReadingOptions): Reads {
   const limits = { ...CLIENT_LIMITS, ...options };
-  const { waits = waitingLimit(limits.readersMax), linearize = refuseLinearizable } = options;
+  const { linearize = refuseLinearizable } = options;
+  const waits = new KindLimits(limits.readersMax);
   const slices = new Slices(options.reader);
   const { finite, following } = createReads(limits, options.reader);
   const tails = new EntryTails({ ...limits, slices, reads: following });

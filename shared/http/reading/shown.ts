@@ -11,7 +11,7 @@
 import type { Context } from 'koa';
 import type { ClientLimits } from '#process/node-settings';
 import { logIdOf } from '#protocol/identity';
-import type { ConcurrencyLimit } from '../concurrency-limit';
+import type { KindLimits } from '../concurrency-limit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
 import type { Slices } from './filters/slices';
 import { setStaleness } from './headers';
@@ -20,7 +20,7 @@ import type { Reads } from './limits/reads';
 import type { LogReader, ReaderPosition } from './log-reader';
 import type { ReadingQuery } from './query';
 import { type EntryTails, foreignLog } from './tail';
-import { waitUntilShown } from './wait';
+import { type WaitParts, waitUntilShown } from './wait';
 
 /**
  * Confirms for a linearizable read that this node leads the log. Resolves with the head that the
@@ -28,7 +28,7 @@ import { waitUntilShown } from './wait';
  */
 export type Linearize = (ctx: Context) => Promise<{ readonly head: number } | Problem>;
 
-export interface Reading extends ClientLimits {
+export interface Reading extends ClientLimits, Pick<WaitParts, 'commitObstacle'> {
   readonly reader: LogReader;
   readonly linearize: Linearize;
   readonly role?: 'master' | 'secondary';
@@ -36,7 +36,7 @@ export interface Reading extends ClientLimits {
   readonly tails: EntryTails;
   readonly reads: Reads;
   readonly slices: Slices;
-  readonly waits: ConcurrencyLimit;
+  readonly waits: KindLimits;
 }
 
 /**
@@ -70,7 +70,7 @@ export async function waitForRequired(ctx: Context, query: ReadingQuery, reading
   // The head that a linearizable read has confirmed is usually committed by now.
   const isShown = minSeq === 0 || (committed && minSeq <= reading.reader.position().commit);
   if (isShown && holds.length === 0) return () => true;
-  return reading.waits.within(() => waitUntilShown(ctx, query, reading));
+  return waitUntilShown(ctx, query, reading);
 }
 
 export async function refuseLinearizable(): Promise<Problem> {
@@ -86,7 +86,7 @@ export async function linearized(
   query: ReadingQuery,
   { linearize, waits }: Reading,
 ): Promise<ReadingQuery> {
-  const confirmed = await waits.within(() => linearize(ctx));
+  const confirmed = await waits.of('reads wait for a confirmation').within(() => linearize(ctx));
   if ('kind' in confirmed) throw new ProblemError(confirmed);
   return { ...query, committed: true, minSeq: Math.max(query.minSeq, confirmed.head) };
 }

@@ -78,7 +78,7 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     unset: 'the CAs of Node.js',
   },
   MAX_READERS: {
-    does: 'How many tails a node serves at once. The same number limits its reads and, separately, the requests that wait, such as a read that waits for a seq. Further requests get 503 `overloaded`. The client may send a second copy of a request that waits, so allow two requests for each such call.',
+    does: 'How many tails a node serves at once. The same number limits its reads and, separately, [each kind of waiting request](../limits.md#waiting-requests). Further requests get 503 `overloaded`. The client may send a second copy of a request that waits, so allow two requests for each such call.',
   },
   MAX_READ_BYTES: {
     does: 'How much response data may wait for [slow readers](../limits.md#slow-readers). Another three eighths of it are kept for faster readers. Tails have the same amounts to themselves.',

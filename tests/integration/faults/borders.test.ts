@@ -8,6 +8,7 @@ import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
+import { amidCrowd, FEW_READERS } from '#tests/support/http/crowd';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 
 const ABC = ['a', 'b', 'c'];
@@ -141,7 +142,7 @@ it(
     await stopAll(cluster);
     wipe(cluster, 'master', 'secondary-2');
     await cluster.loseBrokerData();
-    const again = await cluster.startMaster();
+    const again = await cluster.startMaster(FEW_READERS);
     const survivor = await cluster.startSecondary('secondary-1');
     await cluster.startSecondary('secondary-2');
     const { waitingFor } = await untilStatus(again, 'recovering');
@@ -154,11 +155,13 @@ it(
       expect(plan).toMatchObject({ problem: 'log-exists' });
     });
     expect((await postForce(again, 'new')).json()).toMatchObject({ type: '/problems/log-exists' });
-    const forced = await eventually('the force begins', async () => {
-      const answer = await postForce(again, cluster.log);
-      expect(answer.status).toBe(202);
-      return answer.json();
-    });
+    const forced = await amidCrowd(again, { appends: false }, () =>
+      eventually('the force begins', async () => {
+        const answer = await postForce(again, cluster.log);
+        expect(answer.status).toBe(202);
+        return answer.json();
+      }),
+    );
     expect(forced).toMatchObject({ lastSeq: 3 });
     await cluster.ready(again);
     await append(again, 'd');

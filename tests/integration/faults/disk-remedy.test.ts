@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { filesWith } from '#tests/support/files-with';
+import { amidCrowd, FEW_READERS } from '#tests/support/http/crowd';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { runRlog } from '#tests/support/run-rlog';
@@ -74,7 +75,7 @@ onSmallDisk.each([
     ['both secondaries, with DISK_FREE_MIN=0', SECONDARIES, 0],
   ),
 ])('a trim frees the full disks of %s, and appends resume', (_, small, freeBytesMin) =>
-  onCluster({}, async (cluster) => {
+  onCluster({ env: FEW_READERS }, async (cluster) => {
     await startSmall(cluster, small, freeBytesMin);
     await flood(cluster);
     // Of equal disks the master's fills first, and the others may stay just above their minimum.
@@ -82,10 +83,23 @@ onSmallDisk.each([
     if (small !== NODES) expect(await cluster.node('secondary-2').health()).toMatchObject({ status: 'full' });
     const doctor = await rlog(cluster, 'doctor');
     expect([doctor.code, doctor.out]).toEqual([1, expect.stringMatching(`${small[0]} has .*refuses appends`)]);
-    const { commit } = await cluster.master.health();
-    expect(await rlog(cluster, 'trim', String(commit - 10), '--yes')).toMatchObject({ code: 0 });
+    const { commit, head } = await cluster.master.health();
+    const isStuck = small === SECONDARIES && commit < head;
+    if (isStuck)
+      expect((await cluster.master.get('/messages?linearizable=true')).json()).toMatchObject({
+        type: '/problems/storage',
+        detail: expect.stringContaining('secondary-1, secondary-2 are full'),
+      });
+    await amidCrowd(
+      cluster.master,
+      { seq: head, full: isStuck ? ['reads', 'lists', 'replicas'] : undefined },
+      async () => {
+        expect((await cluster.master.get('/messages?holds=1::flood-0&limit=1')).status).toBe(200);
+        expect(await rlog(cluster, 'trim', String(commit - 10), '--yes')).toMatchObject({ code: 0 });
+      },
+    );
     await untilWritable(cluster);
-    expect((await cluster.agreed()).at(-1)).toMatchObject({ id: 'again' });
+    expect(await cluster.agreed()).toContainEqual(expect.objectContaining({ id: 'again' }));
   })(),
 );
 

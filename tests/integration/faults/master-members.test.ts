@@ -5,11 +5,13 @@
  */
 
 import { rmSync } from 'node:fs';
+import { RlogClient } from '#client/client';
 import { expectConverged } from '#tests/support/checks/converged';
 import { booksOf, Witnesses } from '#tests/support/checks/witnesses';
 import { coveredBy } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
+import { amidCrowd, FEW_READERS } from '#tests/support/http/crowd';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { runRlog } from '#tests/support/run-rlog';
 
@@ -47,7 +49,7 @@ async function forceThrough(master: RealNode, log: string): Promise<void> {
 
 it(
   'a member that is removed while a client waits for it is waited for no more, and its queue is gone',
-  onCluster({}, async (cluster) => {
+  onCluster({ env: FEW_READERS }, async (cluster) => {
     const clients = await atWork(cluster);
     const { master } = cluster;
     await cluster.node('secondary-2').stop();
@@ -63,7 +65,12 @@ it(
     expect(witnesses.acknowledged).toEqual([]);
     expect(await cluster.hasQueue(cluster.topology.entriesQueue('secondary-2'))).toBe(true);
 
-    expect((await master.ask({ method: 'DELETE', path: '/members/secondary-2' })).status).toBe(204);
+    const { head: seq } = await master.health();
+    await amidCrowd(master, { seq, full: ['entries', 'replicas'], appends: false }, async () => {
+      expect((await master.get(`/messages/${seq}/replication?w=majority`)).status).toBe(200);
+      await Array.fromAsync(new RlogClient({ urls: [master.url] }).read({ limit: 1 }));
+      expect((await master.ask({ method: 'DELETE', path: '/members/secondary-2' })).status).toBe(204);
+    });
     const answer = await waiting;
     expect(answer?.status).toBe(201);
     expect(answer?.json()).toMatchObject({ w: 2, acks: ['master', 'secondary-1'] });
@@ -113,7 +120,7 @@ it(
     expect((await force(cluster.master, cluster.log)).status).toBe(409);
     await Promise.all(cluster.nodes.map((node) => node.kill()));
     for (const id of cluster.secondaryIds) rmSync(cluster.dataDirOf(id), { recursive: true });
-    const again = await cluster.startMaster();
+    const again = await cluster.startMaster(FEW_READERS);
     await eventually('it waits for the lost voters', async () => {
       const { status, waitingFor } = await again.health();
       expect(status).toBe('recovering');
@@ -121,7 +128,7 @@ it(
     });
     expect((await force(again, 'another-log')).status).toBe(400);
     expect(await again.health()).toMatchObject({ status: 'recovering' });
-    const { code, out } = await rlog(again, `force ${cluster.log} --yes`);
+    const { code, out } = await amidCrowd(again, { appends: false }, () => rlog(again, `force ${cluster.log} --yes`));
     const toStart = [...out.matchAll(/Start (\S+), or/g)].map(([, id]) => id);
     expect([code, toStart]).toEqual([0, cluster.secondaryIds]);
     await eventually('it leads, says that it was forced, and has no quorum', async () => {

@@ -113,6 +113,9 @@ export class FakeMaster implements MasterPort {
     return this.onRead();
   }
 
+  obstacle: Refused | null = null;
+  readonly commitObstacle = () => this.obstacle;
+
   /** The history of every entry; null: none is kept. */
   biography: Biography | null = null;
   readonly history = () => this.biography;

@@ -156,10 +156,11 @@ async function sendConsumers(
   const { name, ...asked } = parsed(ctx, CONSUMERS_QUERY);
   permitRead(ctx, { stream: name });
   const query = { ...EVERYTHING, ...asked };
-  const read = parts.reads.of(ctx);
-  read.admit();
   if (name === null) await search.advance(SEARCH_WAIT_MS);
   const position = await parts.shown(ctx, query);
+  // The slot is taken only after the wait, or lists that wait during an outage would lock out all reads.
+  const read = parts.reads.of(ctx);
+  read.admit();
   const isIntact = pinHistory(reader, position.commit);
   const unsearchedCount = name === null ? search.left : 0;
   const produce = async () => {

@@ -129,26 +129,6 @@ describe('those who wait', () => {
     clock.mockRestore();
     expect(asked).toEqual([50, 50, 7]);
   });
-
-  it('share a number of slots, which are free again when they leave', async () => {
-    await serve({ readersMax: 1 });
-    master.reader.moveHead(1);
-    const waiting = await askAndStall('/messages?minSeq=9');
-    await eventually('it waits', () => expect(master.reader.waiting).toBe(1));
-    for (const [method, path] of [
-      ['GET', '/messages?minSeq=9'],
-      ['GET', '/messages/1/replication?w=2'],
-      ['DELETE', '/members/secondary-1'],
-    ] as const) {
-      const answer = await service.ask({ method, path });
-      expect(answer.json()).toMatchObject({ type: '/problems/overloaded', status: 503 });
-    }
-    expect((await service.ask({ path: '/messages' })).status).toBe(200);
-    waiting.destroy();
-    await eventually('a slot is free', async () =>
-      expect((await service.ask({ path: '/messages/1/replication?w=2' })).status).toBe(200),
-    );
-  });
 });
 
 describe('a body', () => {
