@@ -1,13 +1,8 @@
 /** Implements `Operator` for a live cluster: leadership transfers, membership changes and backups. */
-import { nodeLabel } from '#protocol/node-label';
 import type { BackupRequest, MemberChange, Operator } from '../model/operator';
 import { Refusal } from '../model/source';
 import { saveBackup } from './backup';
 import { detailOf, type NodeRequests, type RequestSpec } from './node-requests';
-
-/** An election takes seconds at most. */
-const ELECTION_MS_MAX = 15_000;
-const POLL_MS = 100;
 
 export class LiveOperator implements Operator {
   /** @param master returns the id of the current master, or null if there is none */
@@ -23,13 +18,7 @@ export class LiveOperator implements Operator {
       throw error;
     });
     if (answer !== null && !answer.isOk && answer.status < 500) throw new Refusal(detailOf(answer));
-    // If a secondary serves the page, it proxies the request to the master. A transfer to that secondary
-    // makes it drop the request, so a successful transfer may get no response. The cluster's state therefore
-    // decides whether a transfer is done.
-    const isDone = change.kind === 'transfer' ? await this.untilMasterIs(change.node) : answer?.isOk;
-    if (isDone) return;
-    if (answer?.isOk)
-      throw new Refusal(`The master stepped down, but ${nodeLabel(change.node)} has not been seen to take over.`);
+    if (answer?.isOk) return;
     const cause = answer === null ? 'the master did not respond' : detailOf(answer);
     throw new Refusal(`The change is unconfirmed and may still take effect: ${cause}`);
   }
@@ -46,13 +35,6 @@ export class LiveOperator implements Operator {
     const master = this.master();
     if (master === null) throw new Refusal('The log has no master at the moment.');
     return master;
-  }
-
-  private async untilMasterIs(node: string): Promise<boolean> {
-    const deadline = performance.now() + ELECTION_MS_MAX;
-    while (this.master() !== node && performance.now() < deadline)
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    return this.master() === node;
   }
 }
 

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import type { Entry } from '#protocol/entry';
 import { eventually } from '#tests/support/eventually';
+import { amidCrowd, FEW_READERS } from '#tests/support/http/crowd';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { needing } from '#tests/support/requirements';
 
@@ -94,13 +95,13 @@ needing('POSIX signals')(
 );
 
 test(
-  'the leadership is handed over on demand, to the node that is named',
-  onCluster(ALL_PROMOTABLE, async (cluster) => {
+  'the leadership is handed over on demand, through and to the node that is named',
+  onCluster({ env: { ...ALL_PROMOTABLE.env, ...FEW_READERS } }, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'first');
     const headers = { 'Content-Type': 'application/json' };
-    const path = '/members/transfer';
-    const answer = await master.ask({ method: 'POST', path, headers, body: '{"to":"secondary-2"}' });
+    const transfer = { method: 'POST', path: '/nodes/master/members/transfer', headers, body: '{"to":"secondary-2"}' };
+    const answer = await amidCrowd(master, { appends: false }, () => cluster.node('secondary-2').ask(transfer));
     expect([answer.status, answer.json()]).toEqual([
       200,
       { master: 'secondary-2', url: cluster.node('secondary-2').url },

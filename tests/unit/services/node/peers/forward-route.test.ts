@@ -109,3 +109,15 @@ test('of an append whose response does not come it is not known whether it is st
   expect(answer.json()).toMatchObject({ status: 502, stored: 'unknown' });
   server.close();
 });
+
+test('a transfer is answered although it ends the role of the node that passes it on', async () => {
+  const closing = Promise.withResolvers();
+  nodes.master.onTransfer = async (node) => {
+    closing.resolve(nodes.secondaryService.server.close());
+    return { outcome: 'done', node, httpUrl: nodes.secondaryService.url };
+  };
+  const path = '/nodes/master/members/transfer';
+  const answer = await nodes.secondaryService.send('POST', path, { to: 'secondary-1' }, OPERATOR);
+  expect([answer.status, answer.json().master]).toEqual([200, 'secondary-1']);
+  await closing.promise;
+});

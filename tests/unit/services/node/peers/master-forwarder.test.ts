@@ -143,6 +143,14 @@ test('a master that advertises loopback gets nothing from a remote client', asyn
   expect(master.master.requests).toEqual([]);
 });
 
+test('a node on loopback forwards whatever name a proxy passes on', async () => {
+  const master = await realAdapter();
+  const node = await forwarding(master.url, { host: '127.0.0.1', allowedHosts: ['log.example'] });
+  expect((await node.ask({ ...APPEND, headers: { ...JSON_TYPE, Host: 'log.example' } })).status).toBe(201);
+  const read = await node.ask({ path: '/messages?linearizable=true', headers: { Host: 'log.example' } });
+  expect(read.headers['rlog-master']).toBe(master.url);
+});
+
 test('an append to a master that is down is not stored, unless an earlier attempt was', async () => {
   const master = await realAdapter();
   const node = await forwarding(master.url);
