@@ -118,8 +118,8 @@ function statusOf(
       // is therefore shown only while the store itself reports damage.
       const losses = storeLosses.length === 0 ? storeLosses : [...storeLosses, ...(retention?.losses ?? [])];
       const retentionWarnings = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
-      const fileWarnings = credentialWarnings(settings);
-      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...retentionWarnings, ...fileWarnings];
+      const localWarnings = [...driver.writes.warnings, ...credentialWarnings(settings)];
+      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...retentionWarnings, ...localWarnings];
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };

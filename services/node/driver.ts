@@ -26,6 +26,7 @@ import { Repairer, type RepairingRole } from './repairer';
 import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
 import { SnapshotExchange } from './snapshot-exchange';
+import { WriteWatch } from './write-watch';
 
 /** The first backoff before an operation that the store has refused is retried. */
 const STORE_RETRY_MS = 500;
@@ -113,6 +114,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly hardStates: HardStateKeeper;
   private readonly snapshots: SnapshotExchange;
   readonly repairer: Repairer;
+  readonly writes = new WriteWatch();
   private ticker: NodeJS.Timeout | null = null;
   private pruneTimer: NodeJS.Timeout | undefined;
 
@@ -124,7 +126,12 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       fail,
     });
     const saved = (hardState: HardState) => this.dispatch({ type: 'hardStateSaved', hardState });
-    this.hardStates = new HardStateKeeper({ store, logger, fail: (error) => this.handleFailure(error), saved });
+    this.hardStates = new HardStateKeeper({
+      store: { saveHardState: (hardState) => this.writes.during(store.saveHardState(hardState)) },
+      logger,
+      fail: (error) => this.handleFailure(error),
+      saved,
+    });
     this.snapshots = new SnapshotExchange({
       store,
       logger,
@@ -154,6 +161,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     this.ticker = setInterval(() => {
       this.snapshots.tick(performance.now());
       this.repairer.tick();
+      this.writes.tick(this.parts.store.syncCount);
       this.parts.machine.hasSpace = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
@@ -270,7 +278,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   /** Hands a group to the store, and reports the outcome. `onWritten` is that of `LogStore.append`. */
   protected store({ generation, records }: Group, onWritten?: () => void): void {
     const { store, machine } = this.parts;
-    store.append(records, machine.view.mayUseReserve, onWritten).then(
+    this.writes.during(store.append(records, machine.view.mayUseReserve, onWritten)).then(
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);

@@ -108,8 +108,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const reportsLagging = () => lag.isLagging && injector.settings.delayMs === 0 && injector.heldBackBatches === 0;
   const health = () => {
     const { shortage, losses } = context.store;
-    const fileWarnings = credentialWarnings(settings);
-    const warnings = [...broker.warnings, ...fileWarnings];
+    const localWarnings = [...driver.writes.warnings, ...credentialWarnings(settings)];
+    const warnings = [...broker.warnings, ...localWarnings];
     const adapter = { broker: broker.status(), warnings, now: performance.now() };
     const body = secondaryHealth({
       node: settings.nodeId,
@@ -120,7 +120,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       losses,
     });
     const grants = grantsFingerprint(settings.http);
-    const status = body.status === 'ok' && fileWarnings.length > 0 ? 'degraded' : body.status;
+    const status = body.status === 'ok' && localWarnings.length > 0 ? 'degraded' : body.status;
     return { ...body, status, ...scrubOf(context.store), grants, ...(reportsLagging() && { lagging: true as const }) };
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);

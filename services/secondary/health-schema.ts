@@ -21,7 +21,7 @@ export const SECONDARY_HEALTH = z
     role: z.literal('secondary'),
     version: z.string().describe('The release of this program.'),
     status: SECONDARY_STATUS.describe(
-      '`full`: as `ok`, but the disk takes no entries. `degraded`: as `ok`, but with `losses`, or a `warning` about a credential file.',
+      '`full`: as `ok`, but the disk takes no entries. `degraded`: as `ok`, but with `losses`, or a `warning` about its disk or a credential file.',
     ),
     log: z.string().nullable().describe("The log's id; null: this node holds no log, and has followed none."),
     format: LOG_FORMAT,

@@ -23,7 +23,7 @@ export class HardStateKeeper {
 
   constructor(
     private readonly options: {
-      readonly store: LogStore;
+      readonly store: Pick<LogStore, 'saveHardState'>;
       readonly logger: Logger;
       /**
        * Is called with each hard state that has become durable. A state that a newer one replaced may be

@@ -12,6 +12,7 @@ import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { pacedBy, setPace } from '#tests/support/real/disk-pace';
 import { RUN_DIR } from '#tests/support/real/process';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
+import { runRlog } from '#tests/support/run-rlog';
 
 const ANSWER_MS = 30_000;
 const EVENT_STREAM = 'text/event-stream';
@@ -78,7 +79,6 @@ test(
     const session = client.session();
     session.saw(entry);
     const read = Array.fromAsync(session.read({ timeoutMs: ANSWER_MS }));
-    const reports = Promise.all([client.waitFor(entry), client.history(entry), client.history(2)]);
     const brief = await master.get('/messages/2/replication?holds=2:1:b&timeoutMs=50');
     expect(brief.json()).toMatchObject({ type: '/problems/not-yet-visible', minSeq: 2, head: 1 });
     expect((await master.get('/messages/3/replication')).status).toBe(404);
@@ -89,6 +89,16 @@ test(
     expect(await master.messages()).toEqual(['a']);
     const member = { acked: 1, lag: 0, status: 'Healthy' };
     expect(await master.health()).toMatchObject({ head: 1, commit: 1, secondaries: [member, member] });
+    await eventually('it names its disk', async () =>
+      expect(await master.health()).toMatchObject({ status: 'degraded', warning: expect.stringContaining('no sync') }),
+    );
+    const doctor = await runRlog(['doctor', '--url', master.url], {});
+    expect([doctor.code, doctor.out]).toEqual([
+      1,
+      expect.stringContaining('master warns: The disk has completed no sync'),
+    ]);
+    const reports = Promise.all([client.waitFor(entry), client.history(entry), client.history(2)]);
+    expect((await master.get('/messages?minSeq=2&timeoutMs=200')).status).toBe(504);
 
     setPace(paceFileOf(cluster), {});
     expect((await answer)?.json()).toMatchObject({ seq: 2, acks: ['master', ...cluster.secondaryIds] });

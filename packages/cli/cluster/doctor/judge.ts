@@ -181,6 +181,7 @@ function* nodeWarnings(name: string, { warning }: Details, check: Check): Return
  */
 function checkOf(warning: string): Check {
   if (/^[A-Z_]+_FILE /.test(warning) || warning.startsWith('Unlisted nodes')) return 'state';
+  if (warning.startsWith('The disk ')) return 'disk';
   return warning.includes('RETENTION_AGE') ? 'clock' : 'broker';
 }
 
@@ -221,6 +222,8 @@ function* diskProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
     else if (disk !== null && disk.freeBytes < LOW_SPACE_FACTOR * disk.freeBytesMin)
       yield ['warning', `${name} ${has}: below ${sizeOf(disk.freeBytesMin)} it refuses appends.`];
   }
+  for (const { name, health } of nodes)
+    for (const [, says] of nodeWarnings(name, health, 'disk')) yield ['fault', says];
   for (const { name, health } of nodes) for (const loss of health.losses ?? []) yield ['fault', `${name}: ${loss}.`];
   for (const node of nodes.flatMap(({ health }) => health.unpurged ?? []))
     yield ['warning', `${node} has not confirmed the last purge, and may still hold the entries.`];

@@ -223,3 +223,41 @@ test('only what the store itself calls transient is reported as such', () => {
   expect(writeFailureOf(new TypeError('surprise'))).toEqual({ fatal: true, what: 'surprise' });
   expect(writeFailureOf('surprise')).toEqual({ fatal: true, what: 'surprise' });
 });
+
+describe('a disk that completes no sync', () => {
+  beforeEach(() => jest.useFakeTimers());
+  afterEach(() => jest.useRealTimers());
+
+  function hanging(effect, method) {
+    const write = Promise.withResolvers();
+    const store = Object.defineProperty(new MemoryLogStore(), 'syncCount', { value: 0, writable: true });
+    store[method] = () => write.promise;
+    const { driver } = driverOf([effect], store);
+    driver.start('http://localhost');
+    driver.dispatch({ type: 'go' });
+    return { writes: driver.writes, store, write };
+  }
+
+  test.each([
+    ['append', STORE],
+    ['saveHardState', { do: 'saveHardState', hardState: {} }],
+  ])('is reported until its %s ends', async (method, effect) => {
+    const { writes, write } = hanging(effect, method);
+    await jest.advanceTimersByTimeAsync(4_900);
+    expect(writes.warnings).toEqual([]);
+    await jest.advanceTimersByTimeAsync(25_100);
+    expect(writes.warnings).toEqual([expect.stringContaining('no sync for 30 s')]);
+    write.resolve();
+    await jest.advanceTimersByTimeAsync(10_000);
+    expect(writes.warnings).toEqual([]);
+  });
+
+  test('is not a slow disk that makes progress with a long write', async () => {
+    const { writes, store } = hanging(STORE, 'append');
+    for (let count = 1; count <= 5; count += 1) {
+      await jest.advanceTimersByTimeAsync(4_000);
+      expect(writes.warnings).toEqual([]);
+      store.syncCount = count;
+    }
+  });
+});
