@@ -189,15 +189,15 @@ export class AmqpChannel {
   }
 
   /** Gets one message (basic.get). Returns null if the queue has no message ready. */
-  async get(queue: string, options: { readonly noAck: boolean }): Promise<ConsumeMessage | null> {
+  async get(queue: string): Promise<ConsumeMessage | null> {
     let message = null as ConsumeMessage | null;
     await this.request(`get from ${queue}`, (reply) =>
-      this.raw().get(queue, options, (error, got) => {
+      this.raw().get(queue, { noAck: false }, (error, got) => {
         if (got) message = got as unknown as ConsumeMessage;
         reply(error);
       }),
     );
-    if (message !== null && !options.noAck) this.settlements.recordDelivered(message.fields.deliveryTag);
+    if (message !== null) this.settlements.recordDelivered(message.fields.deliveryTag);
     return message;
   }
 

@@ -11,6 +11,7 @@
  * otherwise keep the socket, and thus this process, alive for minutes.
  */
 import { type Connection, connect } from 'amqplib/callback_api';
+import { type BrokerAccess, Hold, type HoldRequest } from './amqp10/hold';
 import { AmqpError, amqpErrorOf, describeUrl } from './error';
 import { credentialsOf, keepReasonOfClose } from './handshake';
 import { limitHeaderDepth } from './header-depth';
@@ -20,17 +21,12 @@ import { limitHeaderDepth } from './header-depth';
 keepReasonOfClose();
 limitHeaderDepth();
 
-interface ConnectOptions {
-  readonly url: string;
-  /** The CA certificates for verifying the broker, or null for Node's default CAs. */
-  readonly ca: Buffer | null;
+interface ConnectOptions extends BrokerAccess {
   /**
    * The AMQP heartbeat in seconds, 1 or more, which overrides any value in the URL. A dead peer is detected
    * after two to three heartbeats.
    */
   readonly heartbeatS: number;
-  /** The name that the broker's tools show. It consists of the node id and the connection's purpose. */
-  readonly name: string;
   /** The timeout in milliseconds for the name lookup, the socket, TLS and the AMQP handshake together. */
   readonly timeoutMs: number;
   /** Aborts opening. */
@@ -56,7 +52,7 @@ export class AmqpConnection {
   private constructor(
     model: Connection,
     private readonly socketAbort: AbortController,
-    readonly name: string,
+    private readonly access: BrokerAccess,
     private readonly onBlockedChange: (reason: string | null) => void,
   ) {
     this.model = model;
@@ -64,6 +60,10 @@ export class AmqpConnection {
     model.on('close', (cause: unknown) => this.becomeEnded(cause ?? new Error('closed')));
     model.on('blocked', (reason: string) => this.becomeBlocked(reason));
     model.on('unblocked', () => this.becomeBlocked(null));
+  }
+
+  get name(): string {
+    return this.access.name;
   }
 
   get brokerVersion(): string {
@@ -98,7 +98,7 @@ export class AmqpConnection {
       if (options.signal.aborted) return giveUp();
       const onDialed = (error: Error | null, model?: Connection) => {
         if (model === undefined || error !== null) return fail(error ?? new Error('no connection'));
-        const connection = new AmqpConnection(model, socketAbort, options.name, onBlockedChange);
+        const connection = new AmqpConnection(model, socketAbort, options, onBlockedChange);
         stopWatching();
         resolve(connection);
       };
@@ -121,6 +121,14 @@ export class AmqpConnection {
   /** The reason why the connection has ended, or null while it is open. */
   get reason(): AmqpError | null {
     return this.endReason;
+  }
+
+  /**
+   * Holds the first messages of a queue over AMQP 1.0, on another connection with this one's broker and
+   * login. Rejects with an `AmqpError`.
+   */
+  hold(request: HoldRequest): Promise<Hold> {
+    return Hold.take({ ...this.access, name: `${this.name} (AMQP 1.0)` }, request);
   }
 
   /**

@@ -9,7 +9,6 @@ export const LOG_EVENTS = {
   'appends.accepted': 'accepting appends',
   'appends.consumer-restarted': 'append queue consumer stopped, restarting it',
   'appends.delivery-limit': 'the queue of appends may have a delivery limit: raise it to 2000000000 with a policy',
-  'appends.discarded': 'discarded a queued append that the broker cannot convert to AMQP 0-9-1',
   'appends.paused': 'append queue paused until the broker returns the deliveries of another consumer',
   'appends.put-off': 'an append from the queue failed, retrying in a second',
   'appends.queue-failed': 'cannot consume the append queue, retrying',

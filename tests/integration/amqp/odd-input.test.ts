@@ -207,7 +207,7 @@ describe.each([TEST_QUEUE_TYPE, ...beyondCiSample(TEST_QUEUE_TYPE === 'classic' 
     );
 
     it(
-      'AMQP 1.0 messages are appended in order, except those that the broker cannot convert',
+      'AMQP 1.0 messages are appended in order, or rejected if the broker cannot convert them',
       story(async () => {
         const uuid = joined(hex('98'), notUtf8(16));
         if (!(await hasAmqp10(url))) {
@@ -216,14 +216,14 @@ describe.each([TEST_QUEUE_TYPE, ...beyondCiSample(TEST_QUEUE_TYPE === 'classic' 
         }
         const { head } = await cluster.master.health();
         await cluster.master.stop();
-        const properties = { a: utf8('x'.repeat(100_000)), X: uuid, b: utf8(''), Y: uuid, Z: uuid, c: utf8('') };
+        // The master does not know that a ulong in a list is unconvertible, and must find that out.
+        const nested = hex('c003015305');
+        const properties = { a: utf8('x'.repeat(100_000)), X: uuid, b: utf8(''), Y: nested, Z: uuid, c: utf8('') };
         for (const [id, property] of Object.entries(properties)) await publishOverAmqp10(target, id, property);
         await cluster.startMaster();
         await untilAppended(head, ['a', 'b', 'c'], { withinMs: 100_000 });
-        const discarded = () => eventsOf(/^appends\.discarded$/);
-        await eventually('three messages are discarded', () => expect(discarded()).toHaveLength(3), {
-          withinMs: 60_000,
-        });
+        const rejected = await read(cluster.topology.rejectedAppendsQueue, 3);
+        expect(rejected.map(({ content }) => content.toString()).sort()).toEqual(['X', 'Y', 'Z']);
         await publishOverAmqp10(target, 'd', utf8(''));
         await untilAppended(head, ['a', 'b', 'c', 'd']);
       }),

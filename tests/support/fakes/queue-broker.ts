@@ -4,6 +4,7 @@
  * confirms what it could not route, and gives a new consumer of a stream a whole chunk.
  */
 import type { ConsumeMessage, Options } from 'amqplib/callback_api';
+import type { HoldRequest } from '#amqp/amqp10/hold';
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
 import type { AmqpSession } from '#amqp/session';
@@ -16,6 +17,8 @@ export interface QueuedMessage {
   readonly content: Buffer;
   readonly properties: Options.Publish;
   redelivered: boolean;
+  /** If true, `content` is a whole AMQP 1.0 message, and its delivery over AMQP 0-9-1 ends the session. */
+  readonly isUnconvertible?: true;
 }
 
 interface Consumer {
@@ -60,13 +63,22 @@ export class QueueBroker {
   /** Publishes after which the channel ends before a confirm; infinite: none. */
   publishesLeft = Number.POSITIVE_INFINITY;
 
+  /** The reason why AMQP 1.0 connections fail, or null if they work. */
+  holdFailure: string | null = null;
+
   /** A session as `AmqpLink` makes it, and how it ends. */
   connect(): { readonly session: AmqpSession; end(): void } {
     const over = new AbortController();
     const channels: FakeChannel[] = [];
+    const hold = async (request: HoldRequest) => ((await open()) as unknown as FakeChannel).hold(request);
+    const consume = { reason: null as AmqpError | null, hold };
+    const crash = () => {
+      consume.reason = lost('541 (INTERNAL-ERROR) with message "INTERNAL_ERROR"');
+      end();
+    };
     const open = async () => {
       if (over.signal.aborted) throw lost();
-      const channel = new FakeChannel(this);
+      const channel = new FakeChannel(this, crash);
       channels.push(channel);
       return channel as unknown as AmqpChannel;
     };
@@ -75,7 +87,7 @@ export class QueueBroker {
         return !over.signal.aborted;
       },
       signal: over.signal,
-      consume: { reason: null },
+      consume,
       openChannel: open,
       onThrowAwayChannel: async <T>(_: string, step: (channel: AmqpChannel) => Promise<T>) => step(await open()),
     };
@@ -117,7 +129,10 @@ class FakeChannel {
   private lastTag = 0;
   private prefetched = 0;
 
-  constructor(private readonly broker: QueueBroker) {
+  constructor(
+    private readonly broker: QueueBroker,
+    private readonly crash: () => void,
+  ) {
     this.ended = new Promise((resolve) => {
       this.resolveEnded = resolve;
     });
@@ -148,12 +163,10 @@ class FakeChannel {
       cancelled: onCancel,
       take: (message) => {
         held += 1;
-        queue.held += 1;
-        const deliveryTag = ++this.lastTag;
-        this.unsettled.set(deliveryTag, { queue, message });
-        const fields = { deliveryTag, redelivered: message.redelivered };
+        const delivery = this.checkOut(queue, message);
         setImmediate(() => {
-          if (this.isOpen) onMessage({ ...message, fields } as unknown as ConsumeMessage);
+          if (this.isOpen && message.isUnconvertible) this.crash();
+          if (this.isOpen) onMessage(delivery);
         });
       },
     };
@@ -161,6 +174,38 @@ class FakeChannel {
     queue.consumers.add(consumer);
     if (queue.isStream) setImmediate(() => queue.messages.slice(queue.lastChunk).forEach(consumer.take));
     else queue.deliver();
+  }
+
+  async checkQueue(): Promise<void> {
+    if (this.reason !== null) throw this.reason;
+  }
+
+  async get(name: string): Promise<ConsumeMessage | null> {
+    const queue = this.broker.queueOf(name);
+    const message = queue.messages.shift();
+    const delivery = message === undefined ? null : this.checkOut(queue, message);
+    if (message?.isUnconvertible) this.crash();
+    if (this.reason !== null) throw this.reason;
+    return delivery;
+  }
+
+  /** Stands in for an AMQP 1.0 connection. A convertible message arrives as a bare body. */
+  hold({ queue: name, count }: HoldRequest) {
+    if (this.broker.holdFailure !== null) throw lost(this.broker.holdFailure);
+    const queue = this.broker.queueOf(name);
+    const messages = queue.messages.splice(0, count).map((message) => {
+      const delivery = this.checkOut(queue, message);
+      const bytes = message.isUnconvertible ? message.content : Buffer.from('005375a000', 'hex');
+      return { bytes, accept: () => this.ack(delivery) };
+    });
+    return { messages, ended: this.ended, close: () => this.close() };
+  }
+
+  private checkOut(queue: FakeQueue, message: QueuedMessage): ConsumeMessage {
+    queue.held += 1;
+    const deliveryTag = ++this.lastTag;
+    this.unsettled.set(deliveryTag, { queue, message });
+    return { ...message, fields: { deliveryTag, redelivered: message.redelivered } } as unknown as ConsumeMessage;
   }
 
   async cancel(consumerTag: string): Promise<void> {
@@ -230,6 +275,6 @@ class FakeChannel {
   }
 }
 
-function lost(): AmqpError {
-  return new AmqpError('the channel ended', { code: 'channel-lost', blastRadius: 'channel' });
+function lost(reason = 'the channel ended'): AmqpError {
+  return new AmqpError(reason, { code: 'channel-lost', blastRadius: 'channel' });
 }

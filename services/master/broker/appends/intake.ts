@@ -39,7 +39,7 @@ import { answerOf, answerTo, moveTo, problemAnswer, type QueueAppendAnswer } fro
 import type { DirectReplies } from './direct-replies';
 import { type Disposition, dispositionOf } from './disposition';
 import { type AppendMessage, entryIn, lacksTypeHeader, readAppend } from './message';
-import { RemovedDelivery } from './screening';
+import { UnconvertibleDelivery } from './screening';
 import { authorize, mayLookUp } from './user-grant';
 
 /**
@@ -64,18 +64,6 @@ const AT_DELIVERY_LIMIT: Problem = {
   kind: PROBLEM_KINDS.recovering,
   detail:
     'a copy of an append that is near the delivery limit of its queue and may or may not reach the log; ' +
-    'publish it again with the same message_id',
-};
-
-/**
- * The reason on the precautionary copy of a `RemovedDelivery`. The master took that message from the queue
- * without an acknowledgement, while it tried to discard an undeliverable one (screening.ts). The broker will
- * therefore not redeliver the message if the append fails.
- */
-const REMOVED: Problem = {
-  kind: PROBLEM_KINDS.recovering,
-  detail:
-    'a copy of an append that left its queue in place of an undeliverable message and may or may not reach the log; ' +
     'publish it again with the same message_id',
 };
 
@@ -147,8 +135,7 @@ export class Intake {
       delivery.passTurn = resolve;
     });
     this.held += 1;
-    if (handle instanceof RemovedDelivery) void this.copyToRejected(delivery, REMOVED);
-    else if (this.isNearDeliveryLimit(message)) void this.copyToRejected(delivery, AT_DELIVERY_LIMIT);
+    if (this.isNearDeliveryLimit(message)) void this.copyToRejected(delivery, AT_DELIVERY_LIMIT);
     await turn;
     if (await this.retryStep(delivery, () => this.finish(delivery))) handle.settle();
     else this.end();
@@ -188,6 +175,7 @@ export class Intake {
    * must return to the queue.
    */
   private async finish(delivery: Delivery): Promise<boolean> {
+    if (delivery.handle instanceof UnconvertibleDelivery) return this.reject(delivery, delivery.handle.problem);
     const parsed = readAppend(delivery.message, this.options);
     if ('problem' in parsed) return this.reject(delivery, parsed.problem);
     const request = authorize(parsed.request, delivery.message, this.options);

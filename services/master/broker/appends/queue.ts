@@ -81,7 +81,7 @@ export class AppendQueue implements SessionWork {
   /** Resolves when the channel of the last intake that ended is closed. */
   private closing: Promise<void> = Promise.resolve();
   private trouble: string | null = null;
-  /** Creates the consumers, and removes messages whose delivery makes the broker close the connection. */
+  /** Creates the consumers, and rejects messages whose delivery makes the broker close the connection. */
   private readonly screening = new Screening();
   private readonly directReplies = new DirectReplies();
 
@@ -92,7 +92,8 @@ export class AppendQueue implements SessionWork {
   }
 
   get warnings(): readonly string[] {
-    return this.trouble === null ? [] : [`appends from the queue: ${this.trouble}`];
+    const trouble = this.trouble ?? this.screening.trouble;
+    return trouble === null ? [] : [`appends from the queue: ${trouble}`];
   }
 
   attach(session: AmqpSession): void {
@@ -190,7 +191,8 @@ export class AppendQueue implements SessionWork {
   private open(session: AmqpSession, publisher: QueuePublisher, { isClassic, hasDeliveryLimit }: QueueTraits): Intake {
     const { topology, messageBytesMax, trace, fail } = this.options;
     const queue = topology.appendsQueue;
-    const prefetch = isClassic ? PREFETCH : Math.min(PREFETCH, Math.ceil(FIXED_PREFETCH_BYTES / messageBytesMax));
+    const fixedPrefetch = Math.min(PREFETCH, Math.ceil(FIXED_PREFETCH_BYTES / messageBytesMax));
+    const prefetch = isClassic ? PREFETCH : fixedPrefetch;
     const close = () => {
       this.closing = consumer.stop();
     };
@@ -211,6 +213,7 @@ export class AppendQueue implements SessionWork {
         callbackThrew: fail,
         trace,
       },
+      { isClassic, count: fixedPrefetch },
     );
     consumer.attach(session);
     consumer.start();

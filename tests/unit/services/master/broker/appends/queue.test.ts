@@ -3,6 +3,7 @@
  * secondaries. The queues are at a broker that hands out again what was not settled.
  */
 import pino from 'pino';
+import { message as amqp10, types } from 'rhea';
 import { Intake } from '#master/broker/appends/intake';
 import { AppendQueue } from '#master/broker/appends/queue';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
@@ -427,4 +428,60 @@ test('a lone surrogate in a header is rejected, unless the message repeats an en
   await answerTo('one', { messageId: 'a' });
   expect(await answerTo('one', { messageId: 'a', headers })).toMatchObject({ answered: 200 });
   expect(queue.rejected).toBe(1);
+});
+
+describe('an AMQP 1.0 message that the broker cannot convert', () => {
+  const uuid = types.wrap_uuid(Buffer.alloc(16));
+  const rejected = () => broker.queueOf(rejectedAppendsQueue).messages;
+
+  function publishUnconvertible(id: string, trace: unknown): void {
+    const message = { message_id: id, reply_to: '/queues/answers', application_properties: { trace }, body: id };
+    const content = amqp10.encode(message);
+    broker.queueOf(appendsQueue).add({ content, properties: {}, redelivered: false, isUnconvertible: true });
+  }
+
+  /** Begins a new session after each crash, as the link does. Returns the number of crashes. */
+  async function reconnectUntil(what: string, look: () => void): Promise<number> {
+    let crashes = 0;
+    await eventually(what, async () => {
+      if (!attached.session.isOpen) {
+        crashes += 1;
+        await reconnect();
+      }
+      look();
+    });
+    return crashes;
+  }
+
+  test.each([
+    ['one sweep finds all that have a UUID', uuid, 2, 'trace: holds a UUID'],
+    ['two crashes identify any other', types.wrap_list([types.wrap_ulong(1)]), 5, 'has a part that RabbitMQ cannot'],
+  ])('is rejected and answered, and the others keep their order: %s', async (_, trace, crashes, detail) => {
+    confirmRead.mockResolvedValue({ outcome: 'confirmed' });
+    expect(answers()).toEqual([]);
+    for (const id of ['a', 'b']) {
+      publishUnconvertible(`bad ${id}`, trace);
+      publish(id, id, { w: 1 });
+    }
+    expect(await reconnectUntil('the queue is empty', () => expect(depth()).toBe(0))).toBe(crashes);
+    expect(await entries()).toEqual(['a', 'b']);
+    const headers = { status: 400, detail: expect.stringContaining(detail) };
+    expect(rejected()).toMatchObject(
+      ['bad a', 'bad b'].map((messageId) => ({ content: Buffer.from(messageId), properties: { messageId, headers } })),
+    );
+    expect(answers().filter(({ answered }) => answered === 400)).toHaveLength(2);
+  });
+
+  test('stays in the queue, with a warning, for as long as it cannot be read over AMQP 1.0', async () => {
+    confirmRead.mockResolvedValue({ outcome: 'confirmed' });
+    broker.holdFailure = 'no more connections';
+    publishUnconvertible('bad', uuid);
+    await reconnectUntil('it warns', () =>
+      expect(queue.warnings.join()).toMatch(/blocks the queue.*no more connections/),
+    );
+    expect([depth(), rejected()]).toEqual([1, []]);
+    broker.holdFailure = null;
+    await reconnectUntil('the queue is empty', () => expect(depth()).toBe(0));
+    expect([rejected().length, queue.warnings]).toEqual([1, []]);
+  });
 });
