@@ -22,7 +22,7 @@ const LINE_FEED = 0x0a;
 
 /** Entries that are formatted as events, ready to be written to a response. */
 export interface EventChunk {
-  readonly bytes: Uint8Array;
+  readonly bytes: Buffer;
   /** Number of entries in `bytes`. */
   readonly count: number;
   /** The seq of the last entry in `bytes`, or 0 if there is none. */
@@ -112,7 +112,7 @@ function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | '
  * Builds one event from each prefix (`id: …\ndata: `) and the next line of `lines`, and ends it with an empty
  * line.
  */
-function interleaved(prefixes: readonly string[], lines: Buffer): Uint8Array {
+function interleaved(prefixes: readonly string[], lines: Buffer): Buffer {
   const size = prefixes.reduce((sum, { length }) => sum + length + 1, lines.length);
   const events = Buffer.allocUnsafe(size);
   let end = 0;
@@ -125,7 +125,8 @@ function interleaved(prefixes: readonly string[], lines: Buffer): Uint8Array {
     start = lineEnd;
   }
   // Hundreds of small chunks can wait in the response to a reader that has stalled.
-  return ownBytes(escapeLineBreaks(events));
+  const { buffer, byteOffset, length } = ownBytes(escapeLineBreaks(events));
+  return Buffer.from(buffer, byteOffset, length);
 }
 
 /** An instruction to the client to drop its entries from the seq `from` on. The tail continues at `from`. */
