@@ -68,6 +68,11 @@ export interface ConsumerInfo {
     readonly prefixes?: readonly string[];
     readonly types?: readonly string[];
   } | null;
+  /**
+   * The inputs that the consumer has left for a narrower one, as in a rollback, each with the position up to
+   * which it was processed. The list is present only if there are any.
+   */
+  readonly former?: readonly (NonNullable<ConsumerInfo['input']> & { readonly position: number })[];
   /** The last seq that the consumer has processed. */
   readonly position: number;
   /** The number of committed entries of the input that come after `position`. */

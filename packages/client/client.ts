@@ -34,7 +34,15 @@ import { findId } from './read/find-id';
 import { GatheredReads } from './read/gathered-reads';
 import { type GetOptions, heldEntry } from './read/get';
 import { holding } from './read/holding';
-import { CONSUMERS, type ConsumersOptions, consumersOf, STREAMS, type StreamsOptions, streamsOf } from './read/lists';
+import {
+  CONSUMERS,
+  type ConsumersOptions,
+  consumerOf,
+  consumersOf,
+  STREAMS,
+  type StreamsOptions,
+  streamsOf,
+} from './read/lists';
 import { fromOldest, type Resolved } from './read/oldest';
 import { type RangeOptions, RangeRead, READ, type ReadOptions } from './read/read';
 import { ReadRouter } from './read/read-router';
@@ -164,6 +172,7 @@ export class RlogClient {
     this.streamLog = {
       appendMany: async (lines, call, holds) => this.appender.appendMany(linesOf(lines), call, holds),
       streamInfo: (name, call) => streamInfoOf(this.router, name, this.withMinSeqPosition(call)),
+      consumer: (name, signal) => consumerOf(this.router, name, signal),
       wait: (event, call) => this.nodes.wait(event, call),
       pages: (starts, params, call) => this.gathered.read(starts, params, call),
       range: (read, holds) => this.rangeOf(read, [], [holds ?? []].flat()),

@@ -290,7 +290,8 @@ function problemIn(text: string): Partial<Problem> {
  * - `too-large`: the handler's output for one entry, or for one atomic append, exceeds the limits of an
  *   append.
  * - `not-a-consumer`: an ordinary stream has the consumer's name.
- * - `other-input`: the position was reached with other values of `stream`, `prefix` or `types`.
+ * - `other-input`: the position was reached with other values of `stream`, `prefix` or `types`, or a
+ *   rollback has skipped entries of the input.
  * - `stop-timeout`: a batch outlasted `stopTimeoutMs`, and may be handled again.
  * - `handler-timeout`: the handler outlasted `handlerTimeoutMs`.
  */

@@ -22,25 +22,54 @@ export interface ConsumerInput {
   readonly types?: readonly string[] | undefined;
 }
 
+/** A filter that a consumer has left for a narrower one, and the position that it had reached. */
+export interface FormerInput extends ConsumerInput {
+  readonly position: number;
+}
+
+/**
+ * A consumer's filter, with its former ones if there are any. A node only keeps those, so that the consumer
+ * still finds them after its position entries are trimmed.
+ */
+export interface DeclaredInput extends ConsumerInput {
+  readonly former?: readonly FormerInput[];
+}
+
 /**
  * Parses the filter in the message of a position entry. The client library writes its options there as JSON,
  * such as `{"stream":"orders"}`. Other consumers may write any text, which gives the empty filter.
  */
-export function consumerInputIn(message: string): ConsumerInput {
+export function consumerInputIn(message: string): DeclaredInput {
   // Plain text is ruled out first, because an exception costs ten times as much as a parse.
   if (!message.includes('{')) return {};
   try {
-    const { stream, prefix, prefixes, types } = parseBoundedJson(message) as Readonly<Record<string, unknown>>;
-    // `prefix` may hold one prefix or a list of them.
-    const all = prefixes ?? [prefix].flat();
+    const declared = parseBoundedJson(message) as Members;
+    const former = (Array.isArray(declared.former) ? (declared.former as readonly (Members | null)[]) : []).filter(
+      hasPosition,
+    );
     return {
-      ...(isString(stream) && { stream }),
-      ...(isList(all) && { prefix: all[0], ...(all.length > 1 && { prefixes: all }) }),
-      ...(isList(types) && { types }),
+      ...filterIn(declared),
+      ...(former.length > 0 && { former: former.map((each) => ({ ...filterIn(each), position: each.position })) }),
     };
   } catch {
     return {};
   }
+}
+
+type Members = Readonly<Record<string, unknown>>;
+
+function filterIn({ stream, prefix, prefixes, types }: Members): ConsumerInput {
+  // `prefix` may hold one prefix or a list of them.
+  const all = prefixes ?? [prefix].flat();
+  return {
+    ...(isString(stream) && { stream }),
+    ...(isList(all) && { prefix: all[0], ...(all.length > 1 && { prefixes: all }) }),
+    ...(isList(types) && { types }),
+  };
+}
+
+function hasPosition(former: Members | null): former is Members & { readonly position: number } {
+  return Number.isSafeInteger(former?.position) && Number(former?.position) >= 0;
 }
 
 /** Returns all prefixes of the filter, or an empty list if it has none. */

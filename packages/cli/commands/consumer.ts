@@ -4,7 +4,8 @@
  */
 import type { ConsumerInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
-import { inputOfMessage, type StoredInput, storedForm } from '#client/consume/input';
+import { declarationOf } from '#client/consume/declaration';
+import { type StoredInput, storedForm } from '#client/consume/input';
 import { defineProgram, selector } from '#process/cli/program';
 import { type ConsumerInput, prefixesOf } from '#protocol/consumer-input';
 import { streamNameFault } from '#protocol/stream';
@@ -166,7 +167,7 @@ async function unlisted(
   { position, message }: StoredConsumer,
 ): Promise<{ readonly position: number; readonly input: StoredInput | null; readonly trimmed: boolean | null }> {
   if (message === null) return { position, input: null, trimmed: null };
-  const input = inputOfMessage(message);
+  const { input } = declarationOf(message);
   return { position, input: storedForm(input), trimmed: (await inputStart(log, input, position)).isLost };
 }
 

@@ -8,14 +8,21 @@
  * A rewind is itself an entry, so it is lost if retention trims it before the consumer starts.
  *
  * The `message` of a position entry describes the consumer's input. If the last position entry was trimmed,
- * `keptInput` looks the input up in the node's list of consumers.
+ * `knownDeclaration` looks the input up in the node's list of consumers.
  */
 import type { RlogClient } from '#client/client';
-import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#client/consume/input';
+import { declarationOf, messageOf } from '#client/consume/declaration';
 import { ConflictError, ConsumerError, RlogError } from '#client/errors';
 import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
-import { inputStart, isBeyondEnd, keptInput, nextInput, type StoredConsumer, storedConsumer } from './stored-consumer';
+import {
+  inputStart,
+  isBeyondEnd,
+  knownDeclaration,
+  nextInput,
+  type StoredConsumer,
+  storedConsumer,
+} from './stored-consumer';
 
 /**
  * The new position. With `oldest`, the consumer continues at the oldest entry that is retained when it next
@@ -49,8 +56,8 @@ export async function resolveTarget(
   if (to <= position) return to;
   if (await isBeyondEnd(log, to))
     throw notRewound(name, `${to} is ahead of its position ${position}, and beyond the end of the log`);
-  const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
-  const next = await nextInput(log, input ?? {}, position);
+  const known = await knownDeclaration(log, name, message);
+  const next = await nextInput(log, known?.input ?? {}, position);
   if (next === null) return { idleAt: position };
   // No input lies between the stored position and `to`, so the two are equivalent. The rewind is still
   // needed: an instance may be handling the next input now, and the rewind fences it so that this input is
@@ -70,7 +77,7 @@ async function positionAtTime(log: RlogClient, name: string, time: Date): Promis
   const { position, message } = await storedConsumer(log, name);
   // A null message means that the last position entry was not found, normally because it was trimmed.
   if (message === null) throw notRewound(name, `the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
-  const input = inputOfMessage(message);
+  const { input } = declarationOf(message);
   // A subscription finds the position for a time, and reports it as a resume token before it delivers any
   // entry. The token begins with the seq.
   let to = 0;
@@ -100,12 +107,12 @@ export async function rewindable(
   to: Target,
 ): Promise<StoredConsumer & { readonly message: string; readonly to: number; readonly isInputKnown: boolean }> {
   const { position, version, message } = await storedConsumer(log, name);
-  const known = message === null ? await keptInput(log, name) : inputOfMessage(message);
-  const input = known ?? {};
+  const known = await knownDeclaration(log, name, message);
+  const declared = known ?? declarationOf('{}');
   const stored = { position, version, isInputKnown: known !== null };
   if (to === 'oldest') {
     const { from: firstRetained } = await inputStart(log, {}, 0);
-    return { ...stored, message: withOldestStart(input), to: firstRetained - 1 };
+    return { ...stored, message: messageOf({ ...declared, isOldest: true }), to: firstRetained - 1 };
   }
   const refusal = (cause: string) => notRewound(name, cause);
   if (to > position) {
@@ -113,11 +120,11 @@ export async function rewindable(
     throw refusal(`${to} is ahead of its position ${position}; ${skip}`);
   }
   if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
-  const { from, isLost } = await inputStart(log, input, to);
+  const { from, isLost } = await inputStart(log, declared.input, to);
   if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${TO_OLDEST}`);
   // An earlier rewind to `oldest` has marked the message. That mark is removed, so that the consumer starts
   // after `to`.
-  return { ...stored, message: hasOldestStart(message) ? inputJson(input) : message, to };
+  return { ...stored, message: declared.isOldest ? messageOf({ ...declared, isOldest: false }) : message, to };
 }
 
 /**

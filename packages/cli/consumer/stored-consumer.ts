@@ -8,7 +8,8 @@
 
 import type { ConsumerInfo, Entry, StreamInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
-import { type Input, inputOfMessage } from '#client/consume/input';
+import { type Declaration, declarationOf, listedMessage } from '#client/consume/declaration';
+import type { Input } from '#client/consume/input';
 import { isInputTrimmed } from '#client/consume/steps';
 import { isRefusal, type RefusedError, RlogError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
@@ -118,12 +119,16 @@ export async function countedConsumer(log: RlogClient, name: string): Promise<Co
 }
 
 /**
- * Returns a consumer's input from the list of consumers, where it survives a trim of the position entry.
- * Returns null if the list lacks the input, or the grant does not cover it.
+ * Returns what a consumer has declared in `message`, its last position entry. If that entry was trimmed, the
+ * list of consumers is asked. Returns null if the list lacks the input, or the grant does not cover it.
  */
-export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
-  const input = (await listedConsumer(log, name))?.input;
-  return input ? inputOfMessage(JSON.stringify(input)) : null;
+export async function knownDeclaration(
+  log: RlogClient,
+  name: string,
+  message: string | null,
+): Promise<Declaration | null> {
+  const known = message ?? listedMessage(await listedConsumer(log, name));
+  return known === null ? null : declarationOf(known);
 }
 
 /** `log.consumers()` is not used, because it fails if the list is incomplete, even if it has this name. */

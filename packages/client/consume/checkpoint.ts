@@ -45,22 +45,24 @@ export class Checkpoint {
   private sentPosition = -1;
   private readonly prefix = `${INSTANCE_ID_PREFIX}${randomName()}_`;
   /**
-   * The message of each position entry. It describes the input, for later instances and for the lag metric.
+   * The message of each position entry, which `acquire` sets. It declares the input, for later instances and
+   * for the lag metric.
    */
-  private readonly message: string;
+  private message = '';
+  /** The result of the last `inspect`; undefined before the first. */
+  private inspected: Stored | undefined;
 
   constructor(
     private readonly log: StreamLog,
     private readonly name: string,
     private readonly input: Input,
     private readonly options: StartOptions,
-  ) {
-    this.message = inputJson(input);
-  }
+  ) {}
 
-  inspect(signal: AbortSignal): Promise<Stored> {
+  async inspect(signal: AbortSignal): Promise<Stored> {
     const { log, name, input, options } = this;
-    return inspect({ log, name, input, options }, signal);
+    this.inspected = await inspect({ log, name, input, options }, this.inspected, signal);
+    return this.inspected;
   }
 
   /**
@@ -68,12 +70,14 @@ export class Checkpoint {
    * them.
    */
   async acquire(signal: AbortSignal): Promise<Acquired> {
-    const { log, name, input, options, message } = this;
+    const { log, name, input, options } = this;
+    const message = inputJson(input);
     for (let attempt = 1; ; attempt += 1) {
       const stored = await this.inspect(signal);
       const { info, token, narrower: narrowerInput, wider: widerInput } = stored;
       const { position, isOldest } = await startOf({ log, name, input, options }, stored, signal);
       this.version = info.version;
+      this.message = stored.ownMessage;
       try {
         const own = await this.write([], position, signal, token);
         // A change of the input since the position was stored can skip entries. If the input was widened,

@@ -61,7 +61,7 @@ export function storedForm({ stream, prefix, types }: Input): StoredInput {
   return { stream, prefix: all[0], prefixes: all.length > 1 ? all : undefined, types };
 }
 
-/** Returns the message of a position entry for this input. */
+/** Returns the stored form of an input as JSON. */
 export function inputJson(input: Input): string {
   return JSON.stringify(storedForm(input));
 }
@@ -81,19 +81,6 @@ export function isPlainStream(input: Input): input is { readonly stream: string 
   return input.stream !== undefined && input.prefix === undefined && input.types === undefined;
 }
 
-/**
- * Parses the input from the message of a position entry. A consumer in another language may write any text
- * there. Such a text counts as the whole log, so its position is accepted for every input.
- */
-export function inputOfMessage(message: string): Input {
-  try {
-    const { stream, prefix, prefixes, types } = Object(JSON.parse(message)) as StoredInput;
-    return inputIn({ stream, prefix: prefixes ?? prefix, types });
-  } catch {
-    return {};
-  }
-}
-
 /** Returns whether every entry of the input `narrow` also belongs to the input `wide`. */
 export function covers(wide: Input, narrow: Input): boolean {
   const { stream, prefix, types } = wide;
@@ -108,22 +95,25 @@ export function covers(wide: Input, narrow: Input): boolean {
   );
 }
 
-/**
- * Returns the message of the position entry that rewinds a consumer to the oldest entry. The consumer then
- * begins with whichever entry is the oldest when it next starts.
- */
-export function withOldestStart(input: Input): string {
-  return JSON.stringify({ ...storedForm(input), startAt: 'oldest' });
+/** Returns the input with the entries that belong to both inputs, or null if no entry can. */
+export function overlapOf(a: Input, b: Input): Input | null {
+  const stream = a.stream ?? b.stream;
+  const prefix = [
+    ...prefixesIn(a.prefix).filter((each) => covers({ prefix: b.prefix }, { prefix: each })),
+    ...prefixesIn(b.prefix).filter((each) => covers({ prefix: a.prefix }, { prefix: each })),
+  ];
+  const types = a.types?.filter((type) => b.types?.includes(type) ?? true) ?? b.types;
+  const overlap = { stream, prefix: stream === undefined && prefix.length > 0 ? prefix : undefined, types };
+  return types?.length !== 0 && covers(a, overlap) && covers(b, overlap) ? overlap : null;
 }
 
-export function hasOldestStart(message: string): boolean {
-  return message === withOldestStart(inputOfMessage(message));
-}
+/** The constants of the 32-bit hash FNV-1a. */
+export const FNV = { offset: 0x811c9dc5, prime: 0x01000193 };
 
 /** Returns a short hash of an input or a consumer's name, for use in tokens and ids: FNV-1a of its JSON. */
 export function digestOf(input: Input | string): string {
-  let hash = 0x811c9dc5;
+  let hash = FNV.offset;
   const json = typeof input === 'string' ? JSON.stringify(input) : inputJson(input);
-  for (const byte of new TextEncoder().encode(json)) hash = Math.imul(hash ^ byte, 0x01000193);
+  for (const byte of new TextEncoder().encode(json)) hash = Math.imul(hash ^ byte, FNV.prime);
   return (hash >>> 0).toString(36);
 }

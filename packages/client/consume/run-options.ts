@@ -22,7 +22,8 @@ export interface RunOptions extends Input {
   /**
    * Keeps the position after you add a type or a prefix, or shorten a prefix. The added entries up to the
    * position are skipped, with a warning. By default, such a start fails with the reason `other-input`. A
-   * subscription with this option accepts the token of any other input, not only of a narrower one.
+   * subscription with this option accepts the token of any other input, not only of a narrower one. The option
+   * does not cover entries that a rollback has skipped.
    */
   readonly allowWiderInput?: boolean | undefined;
   /**

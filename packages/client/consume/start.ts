@@ -2,16 +2,20 @@
  * Reads a consumer's stored position and input from the log, and decides where a new instance starts.
  *
  * A consumer stores its position by appending a *position entry* to the stream of its name. That entry's
- * message is the consumer's input as JSON, because the position says nothing about entries outside that
- * input. An instance that continued there with a wider input would silently skip the added entries up to the
- * position. `covers(a, b)` means that every entry of the input `b` also belongs to the input `a`.
+ * message declares the consumer's input (declaration.ts), because the position says nothing about entries
+ * outside that input. An instance that continued there with a wider input would silently skip the added
+ * entries up to the position.
+ *
+ * `covers(a, b)` means that every entry of the input `b` also belongs to the input `a`.
  */
 import type { Entry, StreamInfo } from '../answers';
 import { ConsumerError, isRefusal, RefusedError } from '../errors';
 import type { Position } from '../position';
 import type { StreamLog } from '../streams/stream-log';
-import { covers, hasOldestStart, type Input, inputJson, inputOfMessage, isWholeLog } from './input';
+import { declarationAfter, declarationOf, type FormerInput, listedMessage, messageOf } from './declaration';
+import { covers, type Input, inputJson, isWholeLog } from './input';
 import type { RunOptions } from './run-options';
+import { firstSkip, type Skip } from './skipped';
 import { extentOf, isInputTrimmed, trimmed } from './steps';
 import { tokenAtTime, trimmedAtTime } from './time-start';
 
@@ -56,13 +60,22 @@ export interface Stored {
    * checkpoint.ts warns of the skipped entries if this field or `narrower` is set.
    */
   readonly wider: string | undefined;
+  /** The stored declaration, or null if there is none or it cannot be learnt. */
+  readonly storedMessage: string | null;
+  /** The declaration for this instance's position entries. */
+  readonly ownMessage: string;
 }
 
 /**
  * Reads the consumer's stream linearizably, and checks the stored input against this instance's input.
+ * @param previous the result of this instance's last call, whose search for skipped entries is continued
  * @throws ConsumerError if an ordinary stream has the name, or the position is not valid for this input
  */
-export async function inspect({ log, name, input, options }: Starting, signal: AbortSignal): Promise<Stored> {
+export async function inspect(
+  { log, name, input, options }: Starting,
+  previous: Stored | undefined,
+  signal: AbortSignal,
+): Promise<Stored> {
   const { from = 1, allowWiderInput = false } = options;
   const info = await log.streamInfo(name, { linearizable: true, signal }).catch((error: unknown) => {
     if (!isRefusal(error, 'not-permitted')) throw error;
@@ -76,26 +89,52 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { entry: last, token } = version === 0 ? NONE : await readEntry(log, { seq }, signal);
   const entry =
     last !== undefined && last.position === undefined ? await lastPositionEntry(log, name, info, signal) : last;
-  // If no position entry is found, the stored input counts as `{}`, the whole log, which covers every input.
-  const { message = '{}' } = entry ?? {};
-  const stored = inputOfMessage(message);
-  const isOldest = hasOldestStart(message);
+  // The master's list of consumers keeps the declaration of a position entry that was trimmed.
+  const storedMessage = version === 0 ? null : (entry?.message ?? listedMessage(await log.consumer(name, signal)));
+  // An input that cannot be learnt counts as `{}`, the whole log, which covers every input.
+  const declared = declarationOf(storedMessage ?? '{}');
+  const { input: stored, former, isOldest } = declared;
+  const current = { input: stored, position };
   // A `from` beyond the position skips the earlier entries on purpose, and a rewind to the oldest entry skips
   // none. In both cases, the instance may have any input.
   const resumesAtStoredPosition = position >= from && !isOldest;
-  const wouldSkipAddedInput = resumesAtStoredPosition && !covers(stored, input);
-  const narrower = wouldSkipAddedInput ? message : undefined;
-  if (wouldSkipAddedInput && !(allowWiderInput && covers(input, stored)))
-    throw otherInput(name, input, { message, position });
+  let narrower: string | undefined;
+  if (resumesAtStoredPosition && !covers(stored, input)) {
+    const searchedTo = previous?.storedMessage === storedMessage ? (previous.info.position ?? 0) : 0;
+    const skip = await firstSkip(log, { input, current, former, after: Math.max(from - 1, searchedTo) }, signal);
+    if (skip !== null) throw skippedInput(name, input, current, skip);
+    const isReturn = former.some((each) => covers(each.input, input));
+    if (!isReturn && !(allowWiderInput && covers(input, stored))) throw otherInput(name, input, current);
+    if (!isReturn) narrower = inputJson(stored);
+  }
   // The message may not describe the stored input: a client in another language may write any text, and a
-  // rewind after a trim may not have known the input.
-  const isStoredInputKnown = entry !== undefined && message === inputJson(stored);
-  const wider = isStoredInputKnown && !covers(input, stored) ? message : undefined;
+  // rewind after a trim declares the whole log if it does not know the input.
+  const isStoredInputKnown = storedMessage === messageOf(declared) && !(isOldest && isWholeLog(stored));
+  const wider = isStoredInputKnown && !isOldest && !covers(input, stored) ? inputJson(stored) : undefined;
+  const ownMessage = messageOf(declarationAfter(isStoredInputKnown ? [...former, current] : former, input));
   // If the consumer's last entry has the very next seq after its position, start after that entry. Otherwise
   // a trim of that entry could look like lost input, because a trim need not record that it has deleted
   // only a position entry (`lastInput`).
   const isOwnEntryNext = isWholeLog(input) && version > 0 && position === seq - 1;
-  return { info, token, position: Math.max(isOwnEntryNext ? seq : position, from - 1), isOldest, narrower, wider };
+  const start = Math.max(isOwnEntryNext ? seq : position, from - 1);
+  return { info, token, position: start, isOldest, narrower, wider, storedMessage, ownMessage };
+}
+
+/** Returns the error for entries of this instance's input that were passed with a narrower input. */
+function skippedInput(name: string, input: Input, current: FormerInput, { since, seq }: Skip): ConsumerError {
+  const entries = `entries of ${inputJson(input)}`;
+  const effect =
+    seq === null
+      ? `may have skipped ${entries} that were trimmed since`
+      : `has skipped ${entries}, such as entry ${seq}`;
+  const cause = `its input was narrowed to ${inputJson(current.input)} after seq ${since}, as by a rollback, so it ${effect}`;
+  const rewind = `To handle them, and all other input after that seq again, stop all instances and run "rlog consumer rewind ${name} --to ${since}". `;
+  const remedy = `${seq === null ? '' : rewind}To do without them, ${startAfter(current.position)}`;
+  return new ConsumerError(name, 'other-input', `${cause}. ${remedy}`);
+}
+
+function startAfter(position: number): string {
+  return `stop all instances and start it with { from: ${position + 1} } (a running instance moves that seq)`;
 }
 
 /**
@@ -104,15 +143,9 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
  * It advises only the rewind to the oldest entry, which always helps. A rewind to a seq or a time keeps the
  * stored input, and a trim may forbid the rewind to 0.
  */
-function otherInput(
-  name: string,
-  input: Input,
-  { message, position }: { readonly message: string; readonly position: number },
-): ConsumerError {
-  const cause = `its position is of the input ${message}, so earlier entries of ${inputJson(input)} would be skipped`;
-  const skip = covers(input, inputOfMessage(message))
-    ? 'start it with { allowWiderInput: true }'
-    : `stop all instances and start it with { from: ${position + 1} } (a running instance moves that seq)`;
+function otherInput(name: string, input: Input, { input: stored, position }: FormerInput): ConsumerError {
+  const cause = `its position is of the input ${inputJson(stored)}, so earlier entries of ${inputJson(input)} would be skipped`;
+  const skip = covers(input, stored) ? 'start it with { allowWiderInput: true }' : startAfter(position);
   const rewind = `run "rlog consumer rewind ${name} --to oldest" (a partial rewind is not enough)`;
   const repeat = `choose another name, or stop all instances and ${rewind}`;
   return new ConsumerError(

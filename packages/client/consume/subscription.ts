@@ -3,25 +3,22 @@
  * Implements `subscribe()`: runs a handler over committed entries, for a projection that stores its position
  * in its own database. A subscription writes nothing to the log.
  *
- * The tokens that it hands out have the form `RESUME_TOKEN@DIGEST`. The digest identifies the input (see
- * input.ts); a subscription of the whole log has no such suffix. After `allowWiderInput`, the digests of the
- * earlier inputs follow, each after a `_`. An application that is rolled back to an earlier input thus finds
- * its own digest in the token, and can continue.
+ * The tokens that it hands out are resume tokens with a suffix that identifies the input (token-suffix.ts).
  */
 import type { Entry } from '../answers';
-import { ConsumerError } from '../errors';
 import { checked, checkFunctions, type Names } from '../options';
 import { isToken, withoutInput } from '../read/tail';
 import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
 import { ConsumerRun, type Signals, type Sink } from './consumer-run';
 import { watched } from './handler-watch';
-import { digestOf, type Input, inputIn, inputJson, isWholeLog } from './input';
+import { type Input, inputIn } from './input';
 import { Job } from './job';
-import { checkRunOptions, RUN, type RunOptions, warn } from './run-options';
+import { checkRunOptions, RUN, type RunOptions } from './run-options';
 import type { ConsumerStatus } from './status';
 import { extentOf, type Step } from './steps';
 import { tokenAtTime, trimmedAtTime } from './time-start';
+import { TokenSuffix } from './token-suffix';
 
 /** The options of `subscribe()`. */
 export interface SubscribeOptions extends RunOptions {
@@ -62,9 +59,6 @@ export type SubscribeArguments<Handle> = [handler: Handle] | [options: Subscribe
 
 const SUBSCRIBE: Names<SubscribeOptions> = { ...RUN, after: true, onProgress: true };
 
-/** The maximum number of input digests in a token. The oldest are dropped. */
-const DIGESTS_MAX = 4;
-
 /** A running subscription, as `subscribe()` returns it. Await `done` to learn of its failure. */
 export class Subscription {
   /**
@@ -74,6 +68,7 @@ export class Subscription {
   readonly done: Promise<void>;
   private readonly input: Input;
   private readonly after: string;
+  private readonly suffix: TokenSuffix;
   private readonly job: Job;
 
   /** @throws TypeError if an option or the handler is invalid */
@@ -91,6 +86,7 @@ export class Subscription {
       throw new TypeError(`after must be a token that a handler was given, or a seq, not "${this.after}"`);
     const input = inputIn(options);
     this.input = input;
+    this.suffix = new TokenSuffix(this.after, input);
     // The machinery is shared with consumers, and the name '' tells it that this is a subscription.
     const work = (job: Job): Promise<void> =>
       new ConsumerRun(log, job, { ...options, name: '' }).perform((signals) => this.start(log, resumePoint, signals));
@@ -98,7 +94,8 @@ export class Subscription {
     this.job.token = isToken(resumePoint) ? resumePoint : undefined;
     const isStartKnown = after !== null || (startAt ?? 'oldest') === 'oldest';
     // A resume token begins with its seq, so `parseInt` gives the start position for a token and a seq alike.
-    if (isStartKnown) this.job.reach(Number.parseInt(resumePoint, 10));
+    // While the token may yet be refused, `caughtUp` must not count that position as reached.
+    if (isStartKnown && !this.suffix.needsSearch) this.job.reach(Number.parseInt(resumePoint, 10));
     this.done = this.job.done;
   }
 
@@ -128,32 +125,6 @@ export class Subscription {
   }
 
   /**
-   * Checks the digests in `after` against the input, and returns the suffix for this subscription's tokens.
-   * @param resumePoint `after` without its suffix
-   * @throws ConsumerError if `after` belongs to another input, unless `allowWiderInput` is set
-   */
-  private suffixAfter(resumePoint: string): string {
-    const { input, options, after } = this;
-    const own = digestOf(input);
-    // The digests are ordered from the newest input to the oldest. A token without a suffix is not checked.
-    const digests = after === resumePoint ? [own] : after.slice(resumePoint.length + 1).split('_');
-    const skipWarning = `skips the entries after ${Number.parseInt(resumePoint, 10)} that the input of its token has and ${inputJson(input)} has not`;
-    const isEarlierInput = digests.indexOf(own) > 0;
-    if (isEarlierInput) warn('', options, skipWarning);
-    if (!digests.includes(own)) {
-      const missing = `its token is of another stream, prefix or types, so entries of ${inputJson(input)} up to ${Number.parseInt(resumePoint, 10)} may be missing`;
-      const remedy =
-        'rebuild without a token, or do without them: set { allowWiderInput: true }, or cut the stored token to the part before "@"';
-      if (!options.allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
-      warn('', options, `skips added input: ${missing}`);
-      digests.unshift(own);
-    }
-    // After a rollback, the digests of the newer inputs are dropped. This subscription skips entries of those
-    // inputs, so a return to one of them needs `allowWiderInput` again.
-    return isWholeLog(input) ? '' : `@${digests.slice(digests.indexOf(own)).slice(0, DIGESTS_MAX).join('_')}`;
-  }
-
-  /**
    * Resolves `startAt: 'now'` or a date to the token or seq after which to begin. Returns null for any other
    * start.
    */
@@ -170,15 +141,15 @@ export class Subscription {
    * (`handle`) and progress without entries (`save`).
    */
   private async start(log: StreamLog, resumePoint: string, { closed, failed, activity }: Signals): Promise<Sink> {
-    const { input, handler, options } = this;
+    const { input, handler, options, suffix } = this;
     const { after = null, onProgress } = options;
-    const suffix = this.suffixAfter(resumePoint);
+    await suffix.adopt(log, options, closed);
     const startAt = after === null ? options.startAt : undefined;
     let previous = after === null ? null : this.after;
     const save = async ({ token }: Pick<Step, 'token'>): Promise<void> => {
       if (onProgress === undefined) return;
-      await activity.handling(async () => onProgress(token + suffix, { previous }));
-      previous = token + suffix;
+      await activity.handling(async () => onProgress(token + suffix.text, { previous }));
+      previous = token + suffix.text;
     };
     const found = await this.tokenAt(log, startAt, closed);
     // Hand out the start token at once. A restart before the first batch would otherwise resolve `startAt`
@@ -190,7 +161,8 @@ export class Subscription {
       // stored a later token, so the run must not call `save` after such a batch.
       isSaveConditional: false,
       handle: async ({ entries, last }) => {
-        const token = last.token + suffix;
+        suffix.count(entries);
+        const token = last.token + suffix.text;
         // Every attempt is the last, because a subscription does not retry its handler.
         const call = { name: '', seq: entries[0]?.seq, failed, isLast: true };
         await watched((signal) => handler(entries, { token, previous, signal }), call, options);

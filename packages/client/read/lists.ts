@@ -3,7 +3,7 @@
  * the call fails.
  */
 import type { ConsumerInfo, StreamInfo } from '../answers';
-import { abortedError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { abortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { hasIdentity, type Position } from '../position';
 import type { Exchange, RequestOptions } from '../transport/nodes';
@@ -120,6 +120,22 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
     if (performance.now() >= deadline)
       throw new TimeoutError(`${reply.baseUrl} still has to search ${left} entries for consumers`, false, null);
     if (timeoutMs !== undefined) timeoutMs = Math.max(1, Math.ceil(deadline - performance.now()));
+  }
+}
+
+/**
+ * Returns one consumer from the master's list. Returns null if the list lacks it, if the grant does not cover
+ * its input, or if a proxy does not pass the path.
+ * @throws RlogError
+ */
+export async function consumerOf(router: ReadRouter, name: string, signal: AbortSignal): Promise<ConsumerInfo | null> {
+  try {
+    const options = { linearizable: true, minSeq: undefined, signal };
+    const { items } = await firstPage<ConsumerInfo>(router, { path: '/consumers', query: { name } }, options);
+    return items.find((each) => each.name === name) ?? null;
+  } catch (error) {
+    if (error instanceof RefusedError && (error.status === 403 || error.status === 404)) return null;
+    throw error;
   }
 }
 

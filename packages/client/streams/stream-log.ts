@@ -2,7 +2,7 @@
  * Defines the interface through which updates, consumers and subscriptions use their client, and the backoff
  * with which updates and consumers retry after a conflict.
  */
-import type { BulkReceipt, StreamInfo } from '../answers';
+import type { BulkReceipt, ConsumerInfo, StreamInfo } from '../answers';
 import type { BulkLine } from '../append/check-lines';
 import type { BulkOptions } from '../append/pending-append';
 import type { FoundId } from '../read/find-id';
@@ -17,6 +17,8 @@ export interface StreamLog {
   /** Appends the lines. If the resume token `holds` is given, only a log that holds it accepts them. */
   appendMany(lines: readonly BulkLine[], options: BulkOptions & OwnCallOptions, holds?: string): Promise<BulkReceipt>;
   streamInfo(name: string, options: StreamInfoRequest & Pick<StreamInfoOptions, 'minSeq'>): Promise<StreamInfo>;
+  /** Returns the consumer as the master lists it, or null if it is not listed for this caller. */
+  consumer(name: string, signal: AbortSignal): Promise<ConsumerInfo | null>;
   /**
    * Resolves when `event` does. Rejects with an `RlogError` if the deadline passes or the signal aborts
    * first.

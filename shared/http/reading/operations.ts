@@ -61,18 +61,23 @@ const STREAM_PAGE = z
   })
   .meta({ id: 'StreamPage', description: 'The first entries of a stream, from the requested version on.' });
 
+const CONSUMER_INPUT = z.strictObject({
+  stream: z.string().optional(),
+  prefix: z.string().optional().describe('With `prefixes`, the first of them.'),
+  prefixes: z.array(z.string()).optional().describe('All its prefixes, if it has more than one.'),
+  types: z.array(z.string()).optional(),
+});
+
 const CONSUMER = z
   .strictObject({
     name: z.string(),
-    input: z
-      .strictObject({
-        stream: z.string().optional(),
-        prefix: z.string().optional().describe('With `prefixes`, the first of them.'),
-        prefixes: z.array(z.string()).optional().describe('All its prefixes, if it has more than one.'),
-        types: z.array(z.string()).optional(),
-      })
-      .nullable()
-      .describe('What it reads; without members, the whole log. Null: the entry that named it was trimmed.'),
+    input: CONSUMER_INPUT.nullable().describe(
+      'What it reads; without members, the whole log. Null: the entry that named it was trimmed.',
+    ),
+    former: z
+      .array(CONSUMER_INPUT.extend({ position: WHOLE }))
+      .optional()
+      .describe('The inputs that it has left for a narrower one, as in a rollback, and its position at that time.'),
     position: WHOLE.describe('The last seq that it has processed.'),
     lag: WHOLE.describe('Committed entries of its input after the position.'),
     lagExact: z.boolean().describe('False: `lag` is an upper bound, or with `trimmed` an estimate.'),

@@ -179,6 +179,8 @@ export function consumers(target: Target) {
       await consumer.stop();
     };
     await run({ prefix: 'orders' });
+    await fill('orders-abroad', 'skipped');
+    await fill('orders', 'p');
     await run({ stream: 'orders' });
     await fill('mailer', 'a stray entry');
     for (const other of [{ stream: 'refunds' }, { prefix: 'orders' }, {}])
@@ -187,7 +189,7 @@ export function consumers(target: Target) {
     const { position } = await target.log.streamInfo('mailer', { linearizable: true });
     expect(position).toBeGreaterThanOrEqual(order?.seq);
     await run({ stream: 'refunds', from: Number(position) + 1 });
-    expect(seen).toEqual(['o', 'later']);
+    expect(seen).toEqual(['o', 'p', 'later']);
   });
 
   it('filters by prefix and types, and commits its progress over other entries', async () => {

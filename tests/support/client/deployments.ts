@@ -78,7 +78,7 @@ export function deployments(target: Target) {
     await eventually('the other one continues', () => expect(database.effects).toEqual([...'abcd']));
   });
 
-  it('a wider input continues at the position, and reports each range that a narrower one has passed', async () => {
+  it('a wider input continues at the position, but not after a rollback has skipped an entry', async () => {
     const warnings = [];
     const start = (types, more = {}) =>
       running(target.log.consume('wider', { stream: 'kinds', types, standby: true, ...more }, copyTo('kinds-out')));
@@ -97,10 +97,11 @@ export function deployments(target: Target) {
       return next;
     };
     const first = await turn(old, start(['a', 'b'], allowed), 2);
-    const oldAgain = await turn(first, start(['a'], { onWarning: allowed.onWarning }), 3);
-    await turn(oldAgain, start(['a', 'b'], allowed), 4);
-    expect(await stored('kinds-out')).toEqual(['a1', 'b2', 'a2', 'a3', 'b4', 'a4']);
-    const stretches = [`up to ${old.position} `, `after ${first.position} `, `up to ${oldAgain.position} `];
+    await turn(first, start(['a'], { onWarning: allowed.onWarning }), 3);
+    const skipped = { reason: 'other-input', message: expect.stringContaining(`after seq ${first.position},`) };
+    await expect(start(['a', 'b'], allowed).done).rejects.toMatchObject(skipped);
+    expect(await stored('kinds-out')).toEqual(['a1', 'b2', 'a2', 'a3']);
+    const stretches = [`up to ${old.position} `, `after ${first.position} `];
     expect(warnings).toEqual(stretches.map((each) => expect.stringContaining(each)));
   });
 
@@ -127,11 +128,11 @@ export function deployments(target: Target) {
     await wide.caughtUp();
     await wide.stop();
     expect([calls[1], onWarning.mock.calls.length]).toMatchObject([{ types: ['b'], previous: after }, 1]);
-    // The old release continues from the new one's token. Each change of the input warns once.
+    // The old release continues from the new one's token. The rollback warns, and it skips nothing.
     for (const [types, warnings] of [
       [undefined, 1],
       [['a'], 2],
-      [undefined, 3],
+      [undefined, 2],
     ]) {
       await write('grows', 'a');
       const options = { stream: 'grows', types, after: calls.at(-1).token, allowWiderInput: !types, onWarning };

@@ -8,7 +8,7 @@
  * Until an entry has been read, it counts as input.
  */
 import { isBookkeeping, isRetirement } from '#protocol/bookkeeping';
-import { type ConsumerInput, consumerInputIn, isInputOf } from '#protocol/consumer-input';
+import { type ConsumerInput, consumerInputIn, type DeclaredInput, isInputOf } from '#protocol/consumer-input';
 import type { Identity } from '#protocol/identity';
 import { scanFields } from '#protocol/line/scanner';
 import { entryOf, entryWithoutHeadersOf } from '#protocol/record';
@@ -32,7 +32,7 @@ export interface Backlog {
   /** The last seq that the consumer has processed, or null if it has never stored a position. */
   readonly position: number | null;
   /** The consumer's filter, or null if it is not known. The whole log then counts as input. */
-  readonly input: ConsumerInput | null;
+  readonly input: DeclaredInput | null;
   /** Whether the last entry in the consumer's stream is the fence of `rlog consumer retire`. */
   readonly isRetired: boolean;
   /** First seq that has not been examined. */

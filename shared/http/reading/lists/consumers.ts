@@ -12,7 +12,7 @@
  * its cost in bytes.
  */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
-import type { ConsumerInput } from '#protocol/consumer-input';
+import type { ConsumerInput, FormerInput } from '#protocol/consumer-input';
 import type { ReadWindow } from '#protocol/stream-lookup';
 import { CONSUMER_NAMES_MAX } from '#storage/consumer-names';
 import { CHUNK_BYTES } from '../limits/chunks';
@@ -32,6 +32,7 @@ const AT_ONCE = 64;
 export interface ConsumerSummary {
   readonly name: string;
   readonly input: ConsumerInput | null;
+  readonly former?: readonly FormerInput[];
   readonly position: number;
   readonly lag: number;
   readonly lagExact: boolean;
@@ -86,9 +87,11 @@ export class ConsumerList {
       // If the input is not known, the whole log counts as input, so only a lag of 0 can be exact.
       const lagExact = isCounted && !isTrimmed && (input !== null || lag === 0);
       const isCaughtUp = lag === 0 && !isTrimmed;
+      const { former, ...filter } = input ?? {};
       return {
         name,
-        input,
+        input: input && filter,
+        ...(former !== undefined && { former }),
         position: position as number,
         lag,
         lagExact,
