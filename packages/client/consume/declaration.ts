@@ -68,7 +68,9 @@ export function messageOf(declaration: Declaration): string {
   return fits ? message : messageOf({ ...declaration, former: former.slice(1) });
 }
 
-/** Returns the message that a consumer in the master's list has declared, or null if the list lacks its input. */
+/**
+ * Returns the message that a consumer in the master's list has declared, or null if the list lacks its input.
+ */
 export function listedMessage(
   listed: { readonly input: object | null; readonly former?: unknown } | null,
 ): string | null {

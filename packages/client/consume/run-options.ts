@@ -13,7 +13,8 @@ export interface RunOptions extends Input {
    *
    * - `'oldest'`: at the oldest retained entry.
    * - `'now'`: after the last committed entry.
-   * - A `Date` or a `Temporal.Instant`: at the first entry whose `ts` is not earlier. A future time means now.
+   * - A `Date` or a `Temporal.Instant`: at the first entry whose `ts` is not earlier. A future time means
+   *   now.
    *
    * The default is seq 1, which fails with the reason `trimmed` if the first entries of the input were
    * trimmed.
@@ -22,8 +23,8 @@ export interface RunOptions extends Input {
   /**
    * Keeps the position after you add a type or a prefix, or shorten a prefix. The added entries up to the
    * position are skipped, with a warning. By default, such a start fails with the reason `other-input`. A
-   * subscription with this option accepts the token of any other input, not only of a narrower one. The option
-   * does not cover entries that a rollback has skipped.
+   * subscription with this option accepts the token of any other input, not only of a narrower one. The
+   * option does not cover entries that a rollback has skipped.
    */
   readonly allowWiderInput?: boolean | undefined;
   /**

@@ -61,7 +61,9 @@ export interface Skip {
   readonly seq: number | null;
 }
 
-/** Returns the earliest skip that concerns `input`, or null if the consumer has skipped none of its entries. */
+/**
+ * Returns the earliest skip that concerns `input`, or null if the consumer has skipped none of its entries.
+ */
 export async function firstSkip(log: StreamLog, search: Search, signal: AbortSignal): Promise<Skip | null> {
   const { input, current, former } = search;
   const has = (selection: Input, { stream, type }: Entry): boolean =>

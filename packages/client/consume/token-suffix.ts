@@ -2,14 +2,14 @@
  * Keeps the history of a subscription's input in its tokens, and checks that history at a start.
  *
  * A token has the form `RESUME_TOKEN@DIGEST`, where the digest identifies the input (input.ts). After
- * `allowWiderInput`, the digests of the earlier inputs follow, each after a `_`. An application that is rolled
- * back to an earlier input thus finds its own digest in the token, and can continue. A subscription that has
- * always read the whole log has no suffix.
+ * `allowWiderInput`, the digests of the earlier inputs follow, each after a `_`. An application that is
+ * rolled back to an earlier input thus finds its own digest in the token, and can continue. A subscription
+ * that has always read the whole log has no suffix.
  *
  * A rollback adds a *mark* for the input that it leaves. The release that returns to that input must know
- * whether entries were skipped meanwhile. A token has no room for whole inputs, so the mark has a tally of the
- * entries that were handled, and that release compares it with the tally of its own entries in the log. To a
- * client of 0.10.0, a mark looks like one more digest.
+ * whether entries were skipped meanwhile. A token has no room for whole inputs, so the mark has a tally of
+ * the entries that were handled, and that release compares it with the tally of its own entries in the log.
+ * To a client of 0.10.0, a mark looks like one more digest.
  */
 import type { Entry } from '../answers';
 import { ConsumerError } from '../errors';
@@ -138,8 +138,8 @@ export class TokenSuffix {
   }
 
   /**
-   * Returns the tally of this input's entries since the mark, or null if some may have been trimmed. The count
-   * stops as soon as it exceeds the mark's.
+   * Returns the tally of this input's entries since the mark, or null if some may have been trimmed. The
+   * count stops as soon as it exceeds the mark's.
    */
   private async tallySince(log: StreamLog, mark: Mark, signal: AbortSignal): Promise<Tally | null> {
     const { input, position, resumePoint } = this;

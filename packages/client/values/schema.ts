@@ -30,8 +30,9 @@ export interface StandardSchema<Value = unknown, Input = Value> {
 
 /**
  * A check for the values of entries: a Standard Schema, or a function that returns the parsed value and
- * throws if the value is invalid. Both kinds may be async. Use a Standard Schema if the check itself can fail,
- * as in an outage: it refuses a value by returning issues, so an error that it throws is passed on as it is.
+ * throws if the value is invalid. Both kinds may be async. Use a Standard Schema if the check itself can
+ * fail, as in an outage: it refuses a value by returning issues, so an error that it throws is passed on as
+ * it is.
  */
 export type Schema<Value = unknown, Input = Value> =
   StandardSchema<Value, Input> | ((value: unknown) => Awaitable<Value>);
@@ -60,7 +61,10 @@ export interface Parse {
   readonly checkType?: (type: string | undefined) => void;
 }
 
-/** Carries the error that a Standard Schema has thrown as its `cause`. That error says nothing about the value. */
+/**
+ * Carries the error that a Standard Schema has thrown as its `cause`. That error says nothing about the
+ * value.
+ */
 export class SchemaFailure extends Error {}
 
 /**

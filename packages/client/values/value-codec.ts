@@ -20,7 +20,8 @@ export interface JsonEntry<Value> extends Entry {
   /**
    * The parsed message. If the message is not JSON or fails the schema, accessing this property throws an
    * `InvalidValueError`. The read itself does not fail, so you can skip the entries of other writers. If a
-   * Standard Schema has thrown an error instead of checking the value, accessing this property throws that error.
+   * Standard Schema has thrown an error instead of checking the value, accessing this property throws that
+   * error.
    */
   readonly value: Value;
 }

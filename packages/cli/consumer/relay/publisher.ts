@@ -24,7 +24,9 @@ export const RETRY_MS = { first: 250, max: 5_000 };
 
 export interface PublisherSettings {
   readonly inFlight: number;
-  /** Whether an entry that no queue is bound for is dropped. Otherwise it is retried until a queue is bound. */
+  /**
+   * Whether an entry that no queue is bound for is dropped. Otherwise it is retried until a queue is bound.
+   */
   readonly dropsUnroutable: boolean;
   readonly categorySeparator: string;
 }
@@ -88,8 +90,8 @@ export class Publisher {
       report.released();
       abandoned.throwIfAborted();
       const isSuspect = (entries[done] as Entry).seq <= this.suspectSeq;
-      // At the start and after an outage, the exchange may lack its bindings. The first entry then goes alone,
-      // because later entries would overtake it if a queue becomes bound while they are in flight.
+      // At the start and after an outage, the exchange may lack its bindings. The first entry then goes
+      // alone, because later entries would overtake it if a queue becomes bound while they are in flight.
       const isFirst = this.last === undefined || this.failures > 0;
       const end = done + (isSuspect || isFirst ? 1 : window);
       for (const entry of entries.slice(done + flights.length, end)) flights.push(this.send(entry, link));

@@ -53,7 +53,8 @@ export class RelayReport {
 
   /**
    * Reports an entry that the broker has refused, and that the relay holds.
-   * @param unroutableKey the routing key if no queue is bound for it, and null if a queue has refused the entry
+   * @param unroutableKey the routing key if no queue is bound for it, and null if a queue has refused the
+   * entry
    */
   refused(seq: number, unroutableKey: string | null): void {
     this.held = seq;

@@ -1,4 +1,7 @@
-/** Consumers and subscriptions whose input changes with a rollback, or after a trim. Each test has its own log. */
+/**
+ * Consumers and subscriptions whose input changes with a rollback, or after a trim. Each test has its own
+ * log.
+ */
 import { RlogClient } from '#client/index';
 import { advised } from '#tests/support/client/advised';
 import { all, messagesOf } from '#tests/support/client/target';
@@ -78,7 +81,9 @@ const NEW = { types: ['paid', 'refund'], allowWiderInput: true };
 const NEWEST = { types: ['paid', 'refund', 'void'], allowWiderInput: true };
 const refusal = (seq) => ({ reason: 'other-input', message: expect.stringContaining(`after seq ${seq}`) });
 
-/** Deploys each release in turn, and lets it handle a payment. Returns the position that the last has reached. */
+/**
+ * Deploys each release in turn, and lets it handle a payment. Returns the position that the last has reached.
+ */
 async function deploy(run, ...releases) {
   for (const release of releases) {
     await write('paid');
