@@ -68,7 +68,7 @@ export function environmentOf(
   { broker, logId, controlUrl }: Surroundings,
 ): Environment {
   const { environment, logLevel, delaysMs } = settings;
-  const [, ...secondaries] = planNodes(settings);
+  const [master, ...secondaries] = planNodes(settings);
   return {
     ...(settings.isAllPromotable && ALL_PROMOTABLE_DEFAULTS),
     ...environment,
@@ -80,7 +80,8 @@ export function environmentOf(
     AMQP_URL_FILE: undefined,
     MANAGEMENT_URL: broker.management,
     CONTROL_URL: controlUrl,
-    SECONDARIES: secondaries.map(({ name }) => name).join(','),
+    // With an empty list, a restored log would wait for its former members.
+    SECONDARIES: secondaries.map(({ name }) => name).join(',') || master.name,
     ...(logId !== null && { LOG_ID: logId }),
     LOG_STORE: node.dataDir === null ? 'memory' : 'disk',
     DATA_DIR: node.dataDir ?? undefined,

@@ -1,5 +1,6 @@
 import { checkNodes, environmentOf, type NodePlan, planNodes } from '#launcher/node-plan';
 import { readLauncherSettings } from '#launcher/options';
+import { readMasterSettings } from '#master/config';
 import { ConfigError } from '#process/settings';
 
 const broker = {
@@ -68,6 +69,11 @@ describe('the environment of a node', () => {
       MANAGEMENT_URL: broker.management,
       CONTROL_URL,
     });
+  });
+
+  it('tells a master without secondaries so, because a restored log would otherwise wait for its former members', () => {
+    const { nodes, environment } = plan(['--secondaries=0']);
+    expect(readMasterSettings(environment(nodes[0]))).toMatchObject({ secondaries: [], listsOnlyItself: true });
   });
 
   it('lets faults be injected into secondaries', () => {
