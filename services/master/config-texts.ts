@@ -8,7 +8,7 @@ import type { MASTER_FIELDS } from './config';
 export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
   ...NODE_TEXTS,
   SECONDARIES: {
-    does: 'Ids of the members, comma-separated. The master adds new members when it starts. Leaving a member out does not [remove it](../operations/membership.md#removing-a-node).',
+    does: 'Ids of the members, comma-separated. The master adds new members when it starts. Leaving a member out does not [remove it](../operations/membership.md#removing-a-node). Without this setting, a [restored log](../operations/backup-retention.md#the-members-of-a-restored-log) takes its former members.',
   },
   OPEN_MEMBERSHIP: {
     does: 'Lets nodes join that `SECONDARIES` does not name. You must also set `SECONDARIES` or `LOG_ID`.',
