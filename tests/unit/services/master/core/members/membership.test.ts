@@ -186,7 +186,7 @@ function votersOf(up: readonly string[], settings: Partial<MasterCoreSettings> =
   const membership = new Membership({ ...SETTINGS, ...settings }, leadershipOfThree().log.outline);
   for (const node of up) {
     membership.table.recordHeard(0, beat(node), []);
-    membership.table.recordStore({ node, store: 'disk' });
+    membership.table.recordStore({ node, store: 'disk' }, []);
   }
   return membership;
 }
@@ -220,7 +220,7 @@ describe('of three voters', () => {
     ['new', false],
   ])('the vote is that of a store: one that comes with %s has it, %s', (store, voter) => {
     const membership = votersOf([]);
-    membership.table.recordStore({ node: 's1', store });
+    membership.table.recordStore({ node: 's1', store }, []);
     expect(membership.stateOf(0, 's1').voter).toBe(voter);
   });
 });
