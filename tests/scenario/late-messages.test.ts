@@ -95,6 +95,9 @@ describe('the last join of each secondary is delivered once more', () => {
     expect(cluster.masterMachine.view.refusal(cluster.now)).not.toBeNull();
     cluster.run(20);
     cluster.acknowledge();
+    // The master has learnt that those sessions have ended, and does not ask again.
+    cluster.deliver(...joins);
+    cluster.acknowledge();
     cluster.settle();
     expect([cluster.stores, cluster.warnings]).toEqual([stores, ['appends.refused']]);
   });

@@ -185,7 +185,9 @@ export class MemberTable {
    * this newer join shows no rollback.
    */
   recordEnded(join: MessageOf<'join'>): void {
-    if (join.ended !== undefined && this.shortJoinOf(join)?.session === join.ended) this.rolledBack.delete(join.node);
+    if (join.ended === undefined || this.shortJoinOf(join)?.session !== join.ended) return;
+    this.rolledBack.delete(join.node);
+    this.sessions.recordEnded(join.node, join.ended);
   }
 
   private highestAckOf(voter: Voter): HighestAck {

@@ -32,6 +32,13 @@ export class SessionOrder {
     return false;
   }
 
+  /** Corrects the order, because the member has said that this session is over. */
+  recordEnded(node: string, session: string): void {
+    const sessions = this.heard.get(node) ?? [];
+    const at = sessions.indexOf(session);
+    if (at > 0) sessions.unshift(...sessions.splice(at, 1));
+  }
+
   /**
    * Returns whether `session` is known to be `other`, or to precede it. Undefined stands for the unnamed
    * sessions of a node of 0.10.0, about which nothing is known.
