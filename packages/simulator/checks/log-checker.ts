@@ -76,7 +76,7 @@ interface TrackedDisk {
 /** The stores that a member has reported to one master. */
 interface ReportedStores {
   readonly last: string;
-  /** The last store that the node still had when the report arrived. A master may ignore the other reports. */
+  /** The last store that the node still had when the report arrived. A master may ignore other reports. */
   readonly timely: string;
 }
 

@@ -158,9 +158,9 @@ export class MemberTable {
   }
 
   /**
-   * Returns whether a join reports fewer records than its store has acknowledged, which suggests that an older
-   * copy was restored. A store is rolled back only between two sessions. So a short join from the session that
-   * sent the highest ack, or from an earlier session, is merely late.
+   * Returns whether a join reports fewer records than its store has acknowledged, which suggests that an
+   * older copy was restored. A store is rolled back only between two sessions. So a short join from the
+   * session that sent the highest ack, or from an earlier session, is merely late.
    */
   isRolledBack(join: Join): boolean {
     const acked = this.highestAckOf(join);
@@ -206,7 +206,7 @@ export class MemberTable {
 
   /**
    * Makes the sender's store the member's newest store. A join may be lost, so this is also done for other
-   * messages. A rollback is traced here, because only the new store confirms that the short join was not late.
+   * messages. A rollback is traced here, because until then the short join may just have been late.
    * @returns true if the store replaces a different one that was known before
    */
   recordStore(voter: Voter, out: MasterEffect[]): boolean {

@@ -2,9 +2,10 @@
  * Remembers the order in which this master first heard the broker sessions of each member. A member has one
  * session at a time, so a message from an earlier session than the newest is late, or is a duplicate.
  *
- * The names of sessions have no order of their own, because a counter or a clock would be rolled back together
- * with the member. The order here is wrong if every message of a session arrives after the first message of
- * the next one. A caller must therefore do nothing irreversible because a session seems to be the later one.
+ * The names of sessions have no order of their own, because a counter or a clock would be rolled back
+ * together with the member. The order here is wrong if every message of a session arrives after the first
+ * message of the next one. A caller must therefore do nothing irreversible because a session seems to be the
+ * later one.
  */
 
 /** The number of sessions that are remembered for one member. An older one counts as never heard. */
