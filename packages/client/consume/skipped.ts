@@ -73,6 +73,8 @@ export async function firstSkip(log: StreamLog, search: Search, signal: AbortSig
   for (const { input: left, position: since } of former.toSorted((a, b) => a.position - b.position)) {
     const wanted = overlapOf(input, left);
     if (wanted === null || covers(current.input, wanted)) continue;
+    // The consumer has read these entries for longer under another former input, whose search covers them.
+    if (former.some((each) => each.position > since && covers(each.input, wanted))) continue;
     // If only types were left out, the node filters out the others, which may be nearly all entries.
     const hasAllStreams = covers({ ...current.input, types: undefined }, wanted);
     const types = wanted.types?.filter((type) => !(hasAllStreams && current.input.types?.includes(type)));

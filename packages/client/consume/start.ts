@@ -93,7 +93,9 @@ export async function inspect(
   const storedMessage = version === 0 ? null : (entry?.message ?? listedMessage(await log.consumer(name, signal)));
   // An input that cannot be learnt counts as `{}`, the whole log, which covers every input.
   const declared = declarationOf(storedMessage ?? '{}');
-  const { input: stored, former, isOldest } = declared;
+  const { input: stored, isOldest } = declared;
+  // A rewind asks for all input again, so it also takes back the progress of the former inputs.
+  const former = declared.former.map((each) => ({ ...each, position: Math.min(each.position, position) }));
   const current = { input: stored, position };
   // A `from` beyond the position skips the earlier entries on purpose, and a rewind to the oldest entry skips
   // none. In both cases, the instance may have any input.

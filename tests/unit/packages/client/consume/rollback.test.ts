@@ -142,6 +142,19 @@ describe.each([
     await expect(run(NEWEST)).rejects.toMatchObject(refusal(seq));
   });
 
+  it('returns from a second rollback, although the first was trimmed', async () => {
+    await deploy(run, OLD, NEW, NEWEST, NEW, NEW);
+    await trimAll();
+    await deploy(run, NEW, OLD, NEW);
+  });
+
+  it('names the seq of the rollback that has skipped the entry', async () => {
+    const seq = await deploy(run, OLD, NEW, NEWEST, NEW);
+    await write('refund');
+    await deploy(run, OLD);
+    await expect(run(NEW)).rejects.toMatchObject(refusal(seq));
+  });
+
   it('may add an unrelated type after a trim, but not the one whose entries it cannot check', async () => {
     const seq = await deploy(run, OLD, NEW);
     await write('refund');
@@ -208,6 +221,17 @@ describe('after a rollback that has skipped a refund', () => {
     const [{ input, former }] = await log.consumers();
     expect([input, former]).toEqual([OLD, [{ types: NEW.types, position: expect.any(Number) }]]);
   });
+});
+
+it.each(['0', 'oldest'])('a replay from %s by the old release skips the refunds that were handled', async (to) => {
+  await deploy(consumed, OLD, NEW);
+  await write('refund');
+  expect(await consumed(NEW)).toEqual(['refund']);
+  await deploy(consumed, OLD);
+  await rlog(`consumer rewind worker --to ${to}`);
+  expect(await consumed(OLD)).toEqual(['paid', 'paid', 'paid']);
+  await rlog(await advised(consumed(NEW), /run "rlog ([^"]+)"/));
+  expect(await consumed(NEW)).toEqual(['paid', 'paid', 'refund', 'paid']);
 });
 
 it('a standby with the wider input ends once the active instance has skipped an entry', async () => {
