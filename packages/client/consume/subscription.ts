@@ -32,8 +32,9 @@ export interface SubscribeOptions extends RunOptions {
    * matches are rare and you omit it, your stored token falls behind, and retention may trim the entries
    * after that token.
    *
-   * It is also called at a start with `startAt: 'now'` or a date. It never runs at the same time as the
-   * handler, or after the handler has failed. `previous` has the same meaning as for the handler.
+   * It is also called at a start with `startAt: 'now'` or a date, and at the first start with a wider input.
+   * It never runs at the same time as the handler, or after the handler has failed. `previous` has the same
+   * meaning as for the handler.
    */
   readonly onProgress?: ((token: string, context: { readonly previous: string | null }) => unknown) | undefined;
 }
@@ -143,7 +144,7 @@ export class Subscription {
   private async start(log: StreamLog, resumePoint: string, { closed, failed, activity }: Signals): Promise<Sink> {
     const { input, handler, options, suffix } = this;
     const { after = null, onProgress } = options;
-    await suffix.adopt(log, options, closed);
+    const isNewInput = await suffix.adopt(log, options, closed);
     const startAt = after === null ? options.startAt : undefined;
     let previous = after === null ? null : this.after;
     const save = async ({ token }: Pick<Step, 'token'>): Promise<void> => {
@@ -155,6 +156,8 @@ export class Subscription {
     // Hand out the start token at once. A restart before the first batch would otherwise resolve `startAt`
     // again, and skip what has arrived meanwhile.
     if (found !== null) await save({ token: found });
+    // A new input is handed out at once too. A rollback before the first batch would otherwise leave no mark.
+    else if (isNewInput) await save({ token: resumePoint });
     return {
       source: { name: '', input, after: found ?? resumePoint, isOldest: startAt === 'oldest' },
       // `onProgress` may store its token without checking the stored one. A failed batch may already have

@@ -86,11 +86,11 @@ export class TokenSuffix {
   }
 
   /**
-   * Makes the subscription's input the current one.
+   * Makes the subscription's input the current one. Returns true if the token had no trace of that input.
    * @throws ConsumerError if a rollback has skipped entries of the input, or if the token belongs to another
    * input and `allowWiderInput` is not set
    */
-  async adopt(log: StreamLog, options: RunOptions, signal: AbortSignal): Promise<void> {
+  async adopt(log: StreamLog, options: RunOptions, signal: AbortSignal): Promise<boolean> {
     const { own, position, digests } = this;
     const input = inputJson(this.input);
     const age = digests.indexOf(own);
@@ -100,7 +100,7 @@ export class TokenSuffix {
       const left = digests.slice(0, age).map((digest) => ({ ...NO_ENTRIES, digest, since: position }));
       this.marks = [...this.marks, ...left.toReversed()].slice(-MARKS_MAX);
       this.digests = digests.slice(age, age + DIGESTS_MAX);
-      return;
+      return false;
     }
     const ownMark = this.marks.find(({ digest }) => digest === own);
     const missing = `its token is of another stream, prefix or types, so entries of ${input} up to ${position} may be missing`;
@@ -114,6 +114,7 @@ export class TokenSuffix {
       await this.checkNothingSkipped(log, mark, signal);
     if (ownMark === undefined) warn('', options, `skips added input: ${missing}`);
     this.marks = this.marks.filter((mark) => mark !== ownMark);
+    return ownMark === undefined;
   }
 
   /**

@@ -120,6 +120,14 @@ describe.each([
     });
   });
 
+  it('refuses the wider input also if that release had handled nothing', async () => {
+    const seq = await deploy(run, OLD);
+    expect(await run(NEW)).toEqual([]);
+    await write('refund');
+    await deploy(run, OLD);
+    await expect(run(NEW)).rejects.toMatchObject(refusal(seq));
+  });
+
   it('names the seq of the second rollback, if the first has skipped nothing', async () => {
     const seq = await deploy(run, OLD, NEW, OLD, NEW);
     await write('refund');
