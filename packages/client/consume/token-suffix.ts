@@ -109,11 +109,14 @@ export class TokenSuffix {
         'rebuild without a token, or do without them: set { allowWiderInput: true }, or cut the stored token to the part before "@"';
       throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
     }
-    this.digests = [own, ...digests].slice(0, DIGESTS_MAX);
+    // A rollback by several releases has also marked the inputs before this one. A return undoes those too.
+    const undone = this.marks.filter(({ since }, at) => since === ownMark?.since && at <= this.marks.indexOf(ownMark));
+    const regained = ownMark === undefined ? [own] : undone.map(({ digest }) => digest).toReversed();
+    this.digests = [...regained, ...digests].slice(0, DIGESTS_MAX);
     for (const mark of ownMark === undefined ? this.marks : [ownMark])
       await this.checkNothingSkipped(log, mark, signal);
     if (ownMark === undefined) warn('', options, `skips added input: ${missing}`);
-    this.marks = this.marks.filter((mark) => mark !== ownMark);
+    this.marks = this.marks.filter((mark) => !undone.includes(mark));
     return ownMark === undefined;
   }
 

@@ -150,6 +150,16 @@ describe.each([
     await expect(run(NEWEST)).rejects.toMatchObject(refusal(seq));
   });
 
+  it('can roll back by one release after it has returned from a rollback by two', async () => {
+    await deploy(run, OLD, NEW, NEWEST, OLD, NEWEST);
+    await write('void');
+    expect(await run(NEWEST)).toEqual(['void']);
+    const seq = await deploy(run, NEWEST);
+    await write('void');
+    await deploy(run, NEW);
+    await expect(run(NEWEST)).rejects.toMatchObject(refusal(seq));
+  });
+
   it('returns from a second rollback, although the first was trimmed', async () => {
     await deploy(run, OLD, NEW, NEWEST, NEW, NEW);
     await trimAll();
