@@ -10,6 +10,7 @@
  * ack. `injector.clear` discards the batches that the injector is still holding back.
  */
 
+import { randomUUID } from 'node:crypto';
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
 import { type DriverParts, NodeDriver } from '#node/driver';
 import { FetchServer } from '#node/fetch-server';
@@ -22,7 +23,7 @@ import type { PeerLog } from '#storage/log-store';
 import { StorageError, TrimmedError } from '#storage/log-store';
 import type { SecondaryBroker } from './broker/secondary-broker';
 import type { CatchUpReport } from './catch-up-report';
-import type { SecondaryEffect, SecondaryEvent } from './core/events';
+import type { ReadOutcome, SecondaryEffect, SecondaryEvent } from './core/events';
 import type { SecondaryMachine } from './core/secondary';
 import { DeliveryHandles } from './delivery-handles';
 import { type FaultInjector, hasEntries } from './faults/injector';
@@ -41,11 +42,15 @@ interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffe
 
 type Effect<Kind extends SecondaryEffect['do']> = Extract<SecondaryEffect, { do: Kind }>;
 
+const ROLE_ENDED: ReadOutcome = { outcome: 'failed', hindrance: 'ended', obstacle: null };
+
 export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect, SecondaryDriverParts> {
   /** The distribution of entries per batch, over the batches from the queue and the answers to fetches. */
   readonly batches = new Distribution(BATCH_ENTRIES);
   private readonly fetches: FetchServer;
   private readonly handles: DeliveryHandles;
+  /** The callbacks of the linearizable reads that wait, by their ids. It is null once the role ends. */
+  private reads: Map<string, (outcome: ReadOutcome) => void> | null = new Map();
 
   constructor(parts: SecondaryDriverParts) {
     super(parts);
@@ -59,10 +64,28 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
    * and closes the store.
    */
   override async stop(): Promise<void> {
+    this.release();
     this.handles.stop();
     this.parts.injector.clear();
     this.dispatch({ type: 'shutdown' });
     await super.stop();
+  }
+
+  /** Resolves once readers see everything that was acknowledged before this call, or after `timeoutMs`. */
+  confirmRead(timeoutMs: number): Promise<ReadOutcome> {
+    const { reads } = this;
+    if (reads === null) return Promise.resolve(ROLE_ENDED);
+    return new Promise((resolve) => {
+      const id = randomUUID();
+      reads.set(id, resolve);
+      this.dispatch({ type: 'read', id, timeoutMs });
+    });
+  }
+
+  /** Ends the reads that wait, because this role ends and its core will answer them no more. */
+  release(): void {
+    for (const resolve of this.reads?.values() ?? []) resolve(ROLE_ENDED);
+    this.reads = null;
   }
 
   /**
@@ -196,6 +219,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
         return this.run(broker.withdraw());
       case 'probeDisk':
         return this.run(this.probeDisk(effect.bytes));
+      case 'answerReads':
+        return this.answerReads(effect);
       case 'settle':
         return this.handles.settle(effect.tag);
       case 'requeue':
@@ -230,6 +255,13 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
       if (!(error instanceof StorageError)) throw error;
     }
     this.dispatch({ type: 'diskProbed' });
+  }
+
+  private answerReads({ ids, outcome }: Effect<'answerReads'>): void {
+    for (const id of ids) {
+      this.reads?.get(id)?.(outcome);
+      this.reads?.delete(id);
+    }
   }
 
   private async lookUpChecksum(index: number): Promise<void> {

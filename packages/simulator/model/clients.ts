@@ -52,6 +52,9 @@ interface ClientOptions {
   readonly isForced: boolean;
 }
 
+/** The time for which a linearizable read waits at a secondary. */
+const SECONDARY_READ_MS = 3_000;
+
 export class Clients {
   /** The attempts that wait for an answer. */
   readonly open = new Set<Attempt>();
@@ -68,6 +71,10 @@ export class Clients {
   /** The generator for linearizable reads, which only some runs make. */
   private readonly readRandom: SeededRandom;
   private readonly isReading: boolean;
+  /** The generator for the linearizable reads at secondaries, which half of the reading runs make. */
+  private readonly secondaryRandom: SeededRandom;
+  private readonly readsAtSecondaries: boolean;
+  private readCount = 0;
   private readonly recentIds: string[] = [];
   /** The ids that may have been used for more than one text. Only these ids may cause a conflict. */
   private readonly sharedIds = new Set<string>();
@@ -84,6 +91,8 @@ export class Clients {
     this.usesExpectedSeq = !options.isForced && this.headRandom.chance(0.3);
     this.readRandom = random.split('linearizable');
     this.isReading = !options.isForced && this.readRandom.chance(0.3);
+    this.secondaryRandom = random.split('reads at secondaries');
+    this.readsAtSecondaries = this.isReading && this.secondaryRandom.chance(0.5);
   }
 
   start(): void {
@@ -148,6 +157,7 @@ export class Clients {
     this.world.timeline.after(1 + this.random.below(2 * this.options.thinkMs), () => {
       if (this.isOver) return;
       if (this.isReading) this.readLinearizably();
+      if (this.readsAtSecondaries) this.readAtSecondary();
       this.append();
       this.runClient();
     });
@@ -187,6 +197,21 @@ export class Clients {
     process.enter(() =>
       process.read((answer) => {
         if (answer.outcome === 'confirmed') this.history.endRead(floor, answer.head);
+      }),
+    );
+  }
+
+  /** Asks a random secondary for a linearizable read, and checks what its readers see when it answers. */
+  private readAtSecondary(): void {
+    const up = this.world.options.secondaries.flatMap((node) => this.world.secondaryOf(node) ?? []);
+    if (up.length === 0) return;
+    const process = this.secondaryRandom.pick(up);
+    const floor = this.history.beginRead();
+    this.readCount += 1;
+    const id = `read-${this.readCount}`;
+    process.enter(() =>
+      process.read(id, SECONDARY_READ_MS, ({ outcome }) => {
+        if (outcome === 'confirmed') this.history.endRead(floor, process.machine.commit);
       }),
     );
   }

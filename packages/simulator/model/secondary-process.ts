@@ -9,7 +9,7 @@
  */
 
 import { type Sender, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
-import type { SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
+import type { ReadOutcome, SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
 import type { SecondaryMachine } from '#secondary/core/secondary';
 import type { SecondaryView } from '#secondary/core/view';
 import { type FaultInjector, hasEntries } from '#secondary/faults/injector';
@@ -46,6 +46,8 @@ export class SecondaryProcess extends SimProcess {
    * `connection`, not on the control connection. While it is null, the records arrive in the inbox.
    */
   private answerQueue: string | null = null;
+  /** The callbacks of the linearizable reads that wait, by their ids. */
+  private readonly reads = new Map<string, (outcome: ReadOutcome) => void>();
 
   constructor(
     world: ProcessHost,
@@ -70,6 +72,12 @@ export class SecondaryProcess extends SimProcess {
     if (!this.isAlive) return;
     const effects = this.world.step(this, event, (now) => this.core.step(now, event));
     for (const effect of effects) if (this.isAlive) this.perform(effect);
+  }
+
+  /** Begins a linearizable read. No other read of the run may have this `id`. */
+  read(id: string, timeoutMs: number, onOutcome: (outcome: ReadOutcome) => void): void {
+    this.reads.set(id, onOutcome);
+    this.dispatch({ type: 'read', id, timeoutMs });
   }
 
   /** Handles the broker's cancellation of the consumer, after the queue was deleted. */
@@ -247,6 +255,12 @@ export class SecondaryProcess extends SimProcess {
       }
       case 'probeDisk':
         return disk.probe(effect.bytes, () => this.enter(() => this.dispatch({ type: 'diskProbed' })));
+      case 'answerReads':
+        for (const id of effect.ids) {
+          this.reads.get(id)?.(effect.outcome);
+          this.reads.delete(id);
+        }
+        return undefined;
       case 'withdraw':
         return this.control.withdraw();
       case 'renewStore':

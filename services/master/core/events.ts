@@ -326,7 +326,7 @@ export type Reply<Kind extends keyof Replies = keyof Replies> = {
  */
 export interface Read {
   /** The effect to emit once the leader is confirmed. */
-  readonly result: Extract<MasterEffect, { do: 'answer' }> | Reply<'readIndex' | 'memberChange' | 'trim'>;
+  readonly result: Extract<MasterEffect, { do: 'answer' | 'send' }> | Reply<'readIndex' | 'memberChange' | 'trim'>;
   /** The time at which the read began, in milliseconds. */
   readonly since: number;
   /**

@@ -40,13 +40,16 @@ export function receive(raft: Raft, received: Received, step: Step): void {
     case 'vote':
       if (!raft.canSend || raft.state.membership.table.isOutdated(message)) return;
       return checkLog(raft, message, step) ? fromSecondary(raft, message, received, step) : undefined;
+    case 'read':
+      return raft.canSend ? raft.step({ type: 'memberRead', message, replyTo }, step) : undefined;
     case 'prevoted':
       return raft.step({ type: 'preVoted', message }, step);
+    case 'readable':
     case 'renew':
     case 'copy':
     case 'copied':
     case 'abandon':
-      // Only a secondary obeys `renew`. The other types belong to snapshot transfers and repairs, which the
+      // `readable` and `renew` are for a secondary. The other types belong to snapshot transfers and repairs, which the
       // driver handles outside the core.
       return;
   }

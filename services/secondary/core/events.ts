@@ -40,6 +40,8 @@ export type SecondaryEvent =
   | { readonly type: 'wire'; readonly message: WireMessage; readonly replyTo: string | null; readonly fail: boolean }
   /** A message from the entries queue. `fail` injects an error between the append of a batch and its ack. */
   | { readonly type: 'delivery'; readonly message: WireMessage; readonly tag: number; readonly fail: boolean }
+  /** A linearizable read has arrived. Its `id` must be random, so that no other process uses it. */
+  | { readonly type: 'read'; readonly id: string; readonly timeoutMs: number }
   /** A group of records is durable. `checksum` is the running CRC-32 at its last record. */
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number; readonly random: number }
   /** The store's running CRC-32 at an index that `lookUpChecksum` named. */
@@ -66,6 +68,29 @@ export type SecondaryEvent =
   /** The node is shutting down gracefully. */
   | { readonly type: 'shutdown' };
 
+/** The reason why a secondary has not answered a linearizable read in time. */
+export type ReadHindrance =
+  /** The node's log differs from the master's, is another log, or the node was removed. */
+  | 'differs'
+  | 'foreign'
+  | 'removed'
+  /** The node hears no master. */
+  | 'no-master'
+  /** The master has not replied with an index. */
+  | 'unconfirmed'
+  /** The node lacks the record that the master has named, or has not compared its log with the master's. */
+  | 'behind'
+  /** The node shuts down, changes its role or reopens its store. */
+  | 'ended';
+
+export type ReadOutcome =
+  /** Readers now see every entry that was acknowledged before the read, as committed up to the seq `head`. */
+  | { readonly outcome: 'confirmed'; readonly head: number }
+  /** The master is of 0.10.0, and answers no `read` message. */
+  | { readonly outcome: 'unsupported' }
+  /** `obstacle` is the master's explanation for an `unconfirmed` read, or null if it has given none. */
+  | { readonly outcome: 'failed'; readonly hindrance: ReadHindrance; readonly obstacle: string | null };
+
 /** An effect for the driver to perform. The effects of one step are performed in order. */
 export type SecondaryEffect =
   | LogEffect
@@ -74,6 +99,8 @@ export type SecondaryEffect =
   | { readonly do: 'saveHardState'; readonly hardState: HardState }
   /** Write and sync so many bytes beside the log, then report `diskProbed`. */
   | { readonly do: 'probeDisk'; readonly bytes: number }
+  /** Answer the linearizable reads with these ids. */
+  | { readonly do: 'answerReads'; readonly ids: readonly string[]; readonly outcome: ReadOutcome }
   /** Acknowledge the delivery to the broker. */
   | { readonly do: 'settle'; readonly tag: number }
   /** Return the delivery to the broker after a delay, so that it does not spin. */

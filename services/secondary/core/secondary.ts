@@ -1,7 +1,7 @@
 /**
  * Runs a secondary (Raft's follower) as a state machine without I/O: `step(now, event) → effects`. This file
- * handles the connection, elections and announcements, and replication.ts handles records. Both act on the
- * parts in parts.ts, and view.ts exposes the state. These parts need an introduction:
+ * handles the connection, elections and announcements, replication.ts handles records, and reads.ts
+ * linearizable reads. They act on the parts in parts.ts, and view.ts exposes the state. These parts need an introduction:
  *
  * - `ballot` holds the epoch and the vote. It is not `isDurable` while a new epoch or identity is being
  *   saved.
@@ -31,6 +31,7 @@ import { trace } from '#protocol/trace';
 import { endFields, endOf, type MessageOf, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from './events';
 import type { SecondaryParts } from './parts';
+import { LinearizableReads } from './reads';
 import { Replication } from './replication';
 import { SecondaryView } from './view';
 import type { VoteRequest } from './voting/ballot';
@@ -49,6 +50,7 @@ export class SecondaryMachine {
   /** The machine's state, which may be read at any moment. */
   readonly view: SecondaryView;
   private readonly replication: Replication;
+  private readonly reads: LinearizableReads;
   /** The time at which the commit index is next saved, if it has changed. */
   private nextCommitSaveAt = 0;
   /** Whether the last announcement named this node as removed. */
@@ -67,6 +69,7 @@ export class SecondaryMachine {
   constructor(private readonly parts: SecondaryParts) {
     this.view = new SecondaryView(parts);
     this.replication = new Replication(parts, this.view);
+    this.reads = new LinearizableReads(parts, this.view);
   }
 
   /** This node's HTTP address, which it reports to the master. It is '' until the node listens. */
@@ -99,6 +102,7 @@ export class SecondaryMachine {
     this.handle(now, event, out);
     // After every event, the node checks whether records are missing, and fetches them if that is due.
     this.replication.repair(now, event.type === 'tick' ? event.random : null, out);
+    this.reads.advance(now, out);
     return out;
   }
 
@@ -132,6 +136,8 @@ export class SecondaryMachine {
         return reporter.claimMissingQueueReport(now) ? this.join(now, out) : undefined;
       case 'wire':
         return this.control(now, event, out);
+      case 'read':
+        return this.reads.begin(event.id, now + event.timeoutMs);
       case 'delivery':
         return this.replication.delivery(now, event, out);
       case 'stored':
@@ -172,6 +178,7 @@ export class SecondaryMachine {
     const { session, integrity, ballot, reporter, master, timer, log } = this.parts;
     this.replication.heldBackBatches = heldBackBatches;
     master.expireAddress(now);
+    this.reads.expire(now, out);
     if (session.connected) integrity.tick(now, out);
     // A failover may be near, so the commit index is saved early. Otherwise the vote could have to wait for
     // that write.
@@ -285,6 +292,9 @@ export class SecondaryMachine {
         return this.replication.fetched(message, replyTo, out);
       case 'renew':
         return this.renew(now, message, out);
+      case 'readable':
+        return this.reads.recordReply(message, out);
+      case 'read':
       case 'ack':
       case 'heartbeat':
       case 'join':
@@ -360,6 +370,7 @@ export class SecondaryMachine {
   private leaveEpoch(): void {
     this.parts.placement.becomeUnchecked();
     this.parts.master.forget();
+    this.reads.leaveEpoch();
   }
 
   /** Continues after a save of the hard state. If it made a new epoch durable, the node votes or joins. */

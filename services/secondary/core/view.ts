@@ -168,6 +168,11 @@ export class SecondaryView {
     return this.parts.master.lastLeader;
   }
 
+  /** Whether the last master confirms the linearizable reads of this node, which one of 0.10.0 does not. */
+  get masterAnswersReads(): boolean {
+    return this.parts.master.answersReads === true;
+  }
+
   /** The log that this node belongs to, as far as it knows, or null if the node is blank. */
   get identity(): Identity | null {
     return this.parts.ballot.identity;

@@ -18,6 +18,7 @@ const uint = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const node = z.string().regex(NAME_PATTERN);
 const store = z.string().min(1).max(64);
 const httpUrl = z.string().max(2048);
+const readId = z.string().min(1).max(64);
 const voter = z.object({ node, store });
 
 /**
@@ -37,6 +38,9 @@ export interface Sender extends EpochId {
 
 /** The most base64 characters in one chunk of a snapshot. */
 const PIECE_LENGTH_MAX = 4 * 1024 * 1024;
+
+/** The most characters with which a master explains why a member's read has to wait. */
+export const OBSTACLE_LENGTH_MAX = 1_000;
 
 const reign = z.string().max(64);
 const log = z.string().min(1).max(IDENTITY_LENGTH_MAX).nullable();
@@ -245,6 +249,8 @@ export const wireSchemas = {
      * log (shared/http/expected-log.ts).
      */
     checksLog: z.literal(true).optional(),
+    /** The master replies to `read`. A master of 0.10.0 does not, and omits this field. */
+    answersReads: z.literal(true).optional(),
     /** Running CRC-32 of the records' bytes up to `headIndex`, where it is known. */
     checksum: uint.optional(),
     /**
@@ -278,6 +284,23 @@ export const wireSchemas = {
      * to the default.
      */
     busy: z.literal(true).optional(),
+  }),
+  /**
+   * secondary → replies. Asks up to which index the sender must hold the log before it answers its
+   * linearizable reads (Raft thesis §6.4). `id` is random, and the reply repeats it.
+   */
+  read: z.object({ ...sender, node, store, id: readId }),
+  /**
+   * The reply to `read`. The record at `index` is committed, and no entry after it was acknowledged before the
+   * request left. A reply with an `obstacle` instead says why the request has to wait.
+   */
+  readable: z.object({
+    ...sender,
+    id: readId,
+    index: uint.optional(),
+    first,
+    lastInput,
+    obstacle: z.string().max(OBSTACLE_LENGTH_MAX).optional(),
   }),
   /**
    * promotable secondary → control. Asks whether the voters would take part in an election (Raft thesis

@@ -1,6 +1,10 @@
-/** Planted bugs in the rule by which a master confirms that it still leads (read-rounds.ts). */
+/**
+ * Planted bugs in the rule by which a master confirms that it still leads (read-rounds.ts), and in
+ * the rule by which a secondary serves a linearizable read (reads.ts).
+ */
 import { ReadRounds } from '#master/core/leadership/read-rounds';
 import type { Voter } from '#protocol/record';
+import { LinearizableReads } from '#secondary/core/reads';
 import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
 
@@ -23,5 +27,22 @@ export const PLANTED_READ_BUGS: readonly PlantedBug[] = [
         },
       });
     },
+  },
+  {
+    name: 'a secondary that reuses a reply for reads that arrived after the request',
+    seeds: 200,
+    rule: 'linearizable',
+    plant: () =>
+      replace(LinearizableReads.prototype, 'coveredBy', {
+        value() {
+          return this.waiting;
+        },
+      }),
+  },
+  {
+    name: 'a secondary that answers a read without waiting for the confirmed record',
+    seeds: 200,
+    rule: 'linearizable',
+    plant: () => replace(LinearizableReads.prototype, 'shows', { value: () => true }),
   },
 ];

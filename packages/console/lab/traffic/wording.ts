@@ -62,6 +62,10 @@ export function describeMessage(message: WireMessage): string {
       return 'part of a snapshot';
     case 'abandon':
       return 'an order to abandon a damaged record';
+    case 'read':
+      return 'a request to confirm a read';
+    case 'readable':
+      return 'the reply to a read';
     case 'renew':
       return 'an order to rejoin with a new store id';
   }

@@ -183,6 +183,7 @@ export class Announcer {
       ...successor,
       httpUrl,
       checksLog: true,
+      answersReads: true,
     } as const;
     const checksum = log.checksumAt(headIndex);
     return {

@@ -14,7 +14,8 @@
  *
  * A final answer that writes no record, such as a version conflict, counts as a read too. Recent heartbeats
  * cannot replace its round, because a paused master finds old heartbeats in its socket when it resumes. Each
- * read holds its prepared response in `result`: an `answer` effect for an append, or else a `reply` effect.
+ * read holds its prepared response in `result`: an `answer` effect for an append, a `send` effect for a
+ * member's read (phases/member-reads.ts), or else a `reply` effect.
  *
  * A master with a fixed role and an in-memory store also uses a round after it has taken the lock again. The
  * round shows that no other master was elected in between. Until then, the master must not give restarted
@@ -76,7 +77,7 @@ export class ReadRounds {
 
   begin(read: Read): void {
     this.waiting.push({ ...read, round: this.announced + 1 });
-    if (read.isOrdered) this.ordered.add(read.result.request);
+    if (read.isOrdered) this.ordered.add(requestOf(read));
   }
 
   /** Records that the client has timed out or disconnected, so that its ordered read may time out too. */
@@ -85,7 +86,7 @@ export class ReadRounds {
   }
 
   has(request: number): boolean {
-    return this.waiting.some(({ result }) => result.request === request);
+    return this.waiting.some((read) => requestOf(read) === request);
   }
 
   /** Records that the master has taken the lock again, which the next round has to confirm. */
@@ -144,25 +145,26 @@ export class ReadRounds {
   release(isConfirmed: (round: number) => boolean, out: MasterEffect[]): void {
     const firstUnconfirmed = this.waiting.findIndex(({ round }) => !isConfirmed(round));
     const confirmedCount = firstUnconfirmed === -1 ? this.waiting.length : firstUnconfirmed;
-    for (const { result } of this.waiting.splice(0, confirmedCount)) {
-      this.ordered.delete(result.request);
-      out.push(result);
+    for (const read of this.waiting.splice(0, confirmedCount)) {
+      this.ordered.delete(requestOf(read));
+      out.push(read.result);
     }
   }
 
   /**
    * Refuses the reads that began before `time`, except ordered ones. The refusal of an append includes the
-   * read's `fate`, which tells the client whether an earlier attempt may have stored the entries.
+   * read's `fate`, which tells the client whether an earlier attempt may have stored the entries. A member
+   * gets no refusal, because it has given up its read by then.
    */
   refuseBefore(time: number, refusal: (round: number) => Refused, out: MasterEffect[]): void {
     const oldest = this.waiting[0];
     if (oldest === undefined || oldest.since >= time) return;
-    const isLate = ({ since, result }: Read): boolean => since < time && !this.ordered.has(result.request);
+    const isLate = (read: Read): boolean => read.since < time && !this.ordered.has(requestOf(read));
     const late = this.waiting.filter(isLate);
     this.waiting = this.waiting.filter((read) => !isLate(read));
     for (const { result, fate, round } of late) {
       if (result.do === 'reply') out.push({ ...result, reply: refusal(round) });
-      else out.push({ ...result, answer: { ...refusal(round), ...fate } });
+      else if (result.do === 'answer') out.push({ ...result, answer: { ...refusal(round), ...fate } });
     }
   }
 
@@ -174,4 +176,9 @@ export class ReadRounds {
     this.ordered.clear();
     this.refuseBefore(Number.POSITIVE_INFINITY, () => refused(problem, detail, situation), out);
   }
+}
+
+/** Returns the number of the client's request, or -1 for the read of a member. */
+function requestOf({ result }: Read): number {
+  return result.do === 'send' ? -1 : result.request;
 }

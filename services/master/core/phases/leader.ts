@@ -19,6 +19,7 @@ import { refused } from '../refusals';
 import type { MasterState } from '../state';
 import { ConfChanges } from './conf-changes';
 import { LeaderTransfer } from './leader-transfer';
+import { MemberReads } from './member-reads';
 import type { Addressed, LeaderRequest, Phase, PhaseEvent, RaftNode } from './phase';
 import { answerReads, beginRead, promptVoters } from './read-index';
 import { Trimming } from './trimming';
@@ -35,6 +36,7 @@ export class Leader implements Phase {
   readonly transfer: LeaderTransfer;
   readonly trimming: Trimming;
   private readonly confChanges: ConfChanges;
+  private readonly memberReads: MemberReads;
   private readonly announcer: Announcer;
   private readonly state: MasterState;
   /** The value of `BrokerLink.locksTaken` at the election, or when a follower was last heard. */
@@ -56,6 +58,7 @@ export class Leader implements Phase {
     this.transfer = new LeaderTransfer(raft, this.leadership, this.announcer);
     this.trimming = new Trimming(state, this.leadership);
     this.confChanges = new ConfChanges(state, this.leadership);
+    this.memberReads = new MemberReads(state, this.leadership);
   }
 
   /** Writes the first records of the epoch, and announces it. */
@@ -106,6 +109,9 @@ export class Leader implements Phase {
 
       case 'readIndex':
         return beginRead(state, leadership, event.request, step);
+      case 'memberRead':
+        if (event.replyTo === null || !this.accepts('readIndex') || this.isSilent(step.now)) return;
+        return this.memberReads.begin(event.message, event.replyTo, step);
       case 'remove':
       case 'admit':
         return this.confChanges.request(event, step);
@@ -153,6 +159,7 @@ export class Leader implements Phase {
   advance(step: Step): void {
     const { state, leadership } = this;
     if (state.declaration.isDone) this.publisher.publish(step.now, leadership, step.out);
+    this.memberReads.advance(step);
     // `answerReads` returns true if the remaining reads need a new read round, which an announcement starts.
     if (answerReads(state, leadership, step) && this.mayAnnounce(step.now))
       this.announcer.announceRound(step.now, leadership, promptVoters(state, leadership), step.out);

@@ -53,6 +53,7 @@ export type PhaseEvent =
    * A message from a member in this node's epoch, from a member in an earlier epoch, or from any other node.
    */
   | ({ readonly type: 'fromFollower' | 'fromStaleMember' | 'fromNonMember' } & Addressed<MemberMessage>)
+  | ({ readonly type: 'memberRead' } & Addressed<MessageOf<'read'>>)
   | ({ readonly type: 'vote' } & Addressed<MessageOf<'vote'>>)
   | ({ readonly type: 'preVote' } & Addressed<MessageOf<'prevote'>>)
   | { readonly type: 'preVoted'; readonly message: MessageOf<'prevoted'> }

@@ -13,12 +13,8 @@ import type { MasterState } from '../state';
 
 export function beginRead(state: MasterState, leadership: Leadership, request: number, step: Step): void {
   const effect = { do: 'reply', to: 'readIndex', request } as const;
-  const { membership } = state;
-  if (!membership.hasEnoughVoters)
-    return void step.out.push({
-      ...effect,
-      reply: refusal(state, step, ({ node }) => membership.votersUp.includes(node)),
-    });
+  if (!state.membership.hasEnoughVoters)
+    return void step.out.push({ ...effect, reply: refusalWithoutVoters(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
   leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
   // After the reply, the HTTP route waits until `head` is committed. The master batches records that nobody
@@ -61,6 +57,12 @@ export function promptVoters({ membership, self }: MasterState, { reads }: Leade
       return prompt.map(({ node }) => node);
   }
   return null;
+}
+
+/** Returns the refusal of a read while too few voters are up. */
+export function refusalWithoutVoters(state: MasterState, step: Step): Refused {
+  const { votersUp } = state.membership;
+  return refusal(state, step, ({ node }) => votersUp.includes(node));
 }
 
 function refusal({ membership, broker }: MasterState, { now }: Step, isHeard: (voter: Voter) => boolean): Refused {

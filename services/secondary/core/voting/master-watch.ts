@@ -51,6 +51,7 @@ export class MasterWatch {
    */
   private learners: readonly Voter[] | null = [];
   private leader = '';
+  private isReadAnswered: boolean | null = null;
   private addressedAt = 0;
 
   constructor(private readonly heartbeatIntervalMs: number) {}
@@ -98,6 +99,11 @@ export class MasterWatch {
     return this.leader;
   }
 
+  /** Whether the last master that announced itself confirms the reads of members, or null if none has. */
+  get answersReads(): boolean | null {
+    return this.isReadAnswered;
+  }
+
   /** Records the reply queue of a vote request or an announcement of the current epoch, or of a later one. */
   recordAddress(at: number, queue: string | null): void {
     this.queue = queue;
@@ -131,6 +137,7 @@ export class MasterWatch {
     const { node, head, headIndex, commit, httpUrl, log, removed, learners, useReserve } = message;
     this.last = { at, node, head, headIndex, commit, httpUrl, log, useReserve: useReserve === true };
     this.leader = node;
+    this.isReadAnswered = message.answersReads === true;
     this.removed = removed;
     this.learners = learners ?? null;
     this.target ??= this.last;
