@@ -258,7 +258,8 @@ export class RangeRead {
       fromVersion,
       fromTime,
       limit,
-      committed: (this.committed && !linearizable) || undefined,
+      // A node reads a query linearizably unless the request names its consistency.
+      committed: linearizable ? undefined : this.committed,
       linearizable: linearizable || undefined,
       minSeq,
       stream,
@@ -273,7 +274,7 @@ export class RangeRead {
    */
   private specFrom(from: number, highest: number, limit?: number): RequestSpec {
     const { stream, order } = this.options;
-    const committed = this.committed || undefined;
+    const { committed } = this;
     const query = { from, limit, committed, minSeq: highest, timeoutMs: RESUME_WAIT_MS, stream, order };
     return { path: '/messages', query, headers: HEADERS };
   }

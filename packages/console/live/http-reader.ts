@@ -86,7 +86,11 @@ export class HttpReader implements LogReader {
 
   private async list<Item>(what: string, query: object): Promise<{ items: Item[]; headers: Headers }> {
     try {
-      const request = { node: this.node, path: `/${what}?${searchOf(query)}`, signal: this.deadline() };
+      const request = {
+        node: this.node,
+        path: `/${what}?${searchOf({ committed: true, ...query })}`,
+        signal: this.deadline(),
+      };
       const response = await this.requests.send(request, 'application/json');
       if (response.ok) return { items: (await response.json()) as Item[], headers: response.headers };
       const answer = answerOf(response, await response.text());
@@ -98,7 +102,8 @@ export class HttpReader implements LogReader {
   }
 
   private send(query: ReadQuery & { readonly partial?: true }): Promise<Response> {
-    const path = `/messages?${searchOf(query)}`;
+    // The console shows what each node holds, which a query without `committed` would not.
+    const path = `/messages?${searchOf({ committed: false, ...query })}`;
     return this.requests.send({ node: this.node, path, signal: this.deadline() }, 'application/x-ndjson');
   }
 
