@@ -132,7 +132,9 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     reader,
     backups,
     start: (httpUrl) => driver.start(httpUrl),
+    release: () => driver.release(),
     stop: () => driver.stop(),
+    confirmRead: (timeoutMs) => driver.confirmRead(timeoutMs),
     health,
     report: () => ({ ...reporter.read(), ...facts.read(view.outline.format) }),
     readiness: () => secondaryReadiness(view, broker.status().trouble, reportsLagging()),
@@ -141,7 +143,10 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       const leader = view.leaderAt(performance.now());
       return redirectBaseOf(leader && { ...leader, log: view.masterLog });
     },
-    leader: () => view.leaderAt(performance.now()),
+    leader: () => {
+      const leader = view.leaderAt(performance.now());
+      return leader && { ...leader, answersReads: view.masterAnswersReads };
+    },
     eligibility: () => view.eligibility,
     askForPreVotes: (onAnswer) => {
       onPreVoteAnswer = onAnswer;

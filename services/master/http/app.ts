@@ -69,12 +69,19 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addAppendRoute(router, { master, defaultWriteConcern, ...limits, hasGrants: http.grants !== undefined, busy });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
   const isActive = (name: string): boolean | null => isConsumerActive(master, name);
+  const forwarder = forwardToMaster({
+    ...settings,
+    leader: () => master.leadingElsewhere(),
+    logId: () => ownLogId(master),
+    stopping,
+  });
   const reads = addReadingRoutes(router, {
     role: 'master',
     reader: master.reader,
     stopping,
     linearize,
     commitObstacle: () => commitObstacleOf(master),
+    forward: forwarder?.takeUnconfirmed,
     isActive,
     ...http.limits,
   });
@@ -102,19 +109,13 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     const exposure = await master.exposure();
     ctx.body = exposure === null ? master.health() : { ...master.health(), exposure };
   });
-  const forward = forwardToMaster({
-    ...settings,
-    leader: () => master.leadingElsewhere(),
-    logId: () => ownLogId(master),
-    stopping,
-  });
   return createHttpApp({
     logger,
     router,
     stopping,
     http,
     node: master,
-    forward,
+    forward: forwarder?.take,
     onResponse: (ctx) => metrics?.requests.count(ctx),
   });
 }

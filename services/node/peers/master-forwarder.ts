@@ -17,7 +17,7 @@ import { MAYBE_STORED_BEFORE, sendRefusal } from '#http/refusal';
 import { isLoopback } from '#process/loopback';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { type AskNode, askNodesWith, Unanswered, urlAt } from './ask-node';
-import { masterRouteOf } from './master-only';
+import { masterRouteOf, readRouteOf } from './master-only';
 import { type Loss, MasterWatch } from './master-watch';
 import { passOn, type Relayed, relay, sendUnanswered, takeSlot } from './relay';
 
@@ -25,6 +25,8 @@ import { passOn, type Relayed, relay, sendUnanswered, takeSlot } from './relay';
 export interface Leader {
   readonly node: string;
   readonly httpUrl: string;
+  /** The master confirms linearizable reads for this node, which then serves them itself. */
+  readonly answersReads?: boolean;
 }
 
 interface ForwarderParts {
@@ -54,11 +56,21 @@ const STOPPING: Problem = {
   headers: RETRY_SOON,
 };
 
-/** Returns the `Forward` hook for the HTTP app, or undefined if forwarding is off. */
-export function forwardToMaster(parts: ForwarderParts): Forward | undefined {
+interface Forwarding {
+  /** The hook for the HTTP app, which runs before the node's own routes. */
+  readonly take: Forward;
+  /** Forwards a linearizable read that this node has failed to serve. Returns null if it cannot. */
+  readonly takeUnconfirmed: (ctx: Context) => Promise<void> | null;
+}
+
+/** Returns the functions that forward requests, or undefined if forwarding is off. */
+export function forwardToMaster(parts: ForwarderParts): Forwarding | undefined {
   if (parts.http.forwardsToMaster !== true) return undefined;
   const forwarder = new MasterForwarder(parts);
-  return (ctx) => forwarder.take(ctx);
+  return {
+    take: (ctx) => forwarder.take(ctx, ({ answersReads = false }) => masterRouteOf(ctx, answersReads)),
+    takeUnconfirmed: (ctx) => forwarder.take(ctx, () => readRouteOf(ctx))?.answered ?? null,
+  };
 }
 
 class MasterForwarder {
@@ -80,11 +92,12 @@ class MasterForwarder {
   /**
    * Starts to forward the request, or returns null to leave it to this node's own routes. For example, those
    * routes get a request that does not need the master, or that another node has already forwarded.
+   * @param routeOf returns the pattern of the request's route, or null if the request is not to be forwarded
    */
-  take(ctx: Context): ReturnType<Forward> {
+  take(ctx: Context, routeOf: (leader: Leader) => string | null): ReturnType<Forward> {
     const leader = this.parts.leader();
     if (leader === null || ctx.req.headers[FORWARDED_HEADER] !== undefined) return null;
-    const route = masterRouteOf(ctx);
+    const route = routeOf(leader);
     if (route === null) return null;
     // `isOutOfReach` means that the master announces a loopback address, but the client has reached this node
     // under another name. The master may then run on another machine, which that address does not reach. If

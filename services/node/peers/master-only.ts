@@ -12,15 +12,23 @@ export const MASTER_ROUTES = {
 } as const;
 
 /** Every node serves these reads, unless the request has `linearizable=true`. */
-const READS = ['/messages', '/stream-pages', '/streams', '/streams/:name', '/consumers', '/backup'];
+const MASTER_READS = ['/consumers', '/backup'];
+/** A secondary serves these reads even with `linearizable=true`, if its master confirms them. */
+const READS = ['/messages', '/stream-pages', '/streams', '/streams/:name'];
 
 const always = matcherOf(MASTER_ROUTES);
-const ifLinearizable = matcherOf({ get: READS });
 
-/** Returns the route pattern of a request that only the master serves, and null for any other request. */
-export function masterRouteOf(ctx: Context): string | null {
-  const read = ifLinearizable(ctx);
+/** Returns the route pattern of a read that can be linearizable, and null for any other request. */
+export const readRouteOf: (ctx: Context) => string | null = matcherOf({ get: [...READS, ...MASTER_READS] });
+
+/**
+ * Returns the route pattern of a request that only the master serves, and null for any other request.
+ * @param servesReads whether this node serves linearizable reads itself
+ */
+export function masterRouteOf(ctx: Context, servesReads: boolean): string | null {
+  const read = readRouteOf(ctx);
   if (read === null) return always(ctx);
+  if (servesReads && READS.includes(read)) return null;
   const { linearizable } = queryIn(ctx);
   return linearizable !== undefined && booleanParameter.safeParse(linearizable).data === true ? read : null;
 }

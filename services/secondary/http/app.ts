@@ -25,6 +25,7 @@ import { forwardToMaster } from '#node/peers/master-forwarder';
 import { addConsoleRoutes } from '#node/peers/routes';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { faultChangeSchema } from '../faults/settings';
+import { confirmRead } from './confirm-read';
 import { addMasterRoutes, masterOrNone } from './master-routes';
 import type { SecondaryPort } from './ports';
 
@@ -47,11 +48,23 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const { http, faultInjection } = settings;
   const router = new Router();
   const { stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
-  // Only the master can serve a linearizable read, so the client gets a redirect, or 503 if no master is
-  // heard.
-  const linearize = async (ctx: Context) => masterOrNone(secondary, ctx);
   const { backups, reader } = secondary;
-  const reads = addReadingRoutes(router, { role: 'secondary', reader, stopping, linearize, ...http.limits });
+  const forwarder = forwardToMaster({
+    ...settings,
+    leader: () => secondary.leader(),
+    logId: () => ownLogId(secondary),
+    stopping,
+  });
+  const reads = addReadingRoutes(router, {
+    role: 'secondary',
+    reader,
+    stopping,
+    linearize: (ctx, kind) => confirmRead(secondary, ctx, kind),
+    forward: forwarder?.takeUnconfirmed,
+    ...http.limits,
+  });
+  // Only the master serves a linearizable backup.
+  const linearize = async (ctx: Context) => masterOrNone(secondary, ctx);
   // The status `differs` means that this node's log differs from the master's.
   const differs = () => secondary.health().status === 'differs';
   addBackupRoute(router, { backups, reader, reads, linearize, differs, stopping });
@@ -66,19 +79,13 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   });
   if (faultInjection) addFaultRoutes(router, secondary, { bytesMax: http.bodyBytesMax, stalledMs });
   addMasterRoutes(router, secondary);
-  const forward = forwardToMaster({
-    ...settings,
-    leader: () => secondary.leader(),
-    logId: () => ownLogId(secondary),
-    stopping,
-  });
   return createHttpApp({
     logger,
     router,
     stopping,
     http,
     node: secondary,
-    forward,
+    forward: forwarder?.take,
     onResponse: (ctx) => metrics?.requests.count(ctx),
   });
 }

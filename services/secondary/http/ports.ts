@@ -3,8 +3,10 @@
  * tests of the routes have their own implementation.
  */
 import type { LogReader } from '#http/reading/log-reader';
+import type { Leader } from '#node/peers/master-forwarder';
 import type { SecondaryReport } from '#node/state/report';
 import type { BackupSource } from '#storage/backup/source';
+import type { ReadOutcome } from '../core/events';
 import type { FaultChange, FaultSettings } from '../faults/settings';
 import type { SecondaryHealth } from '../health-schema';
 
@@ -27,7 +29,9 @@ export interface SecondaryPort {
   /**
    * Returns the master's id and address from its last announcement, or null if no master was heard recently.
    */
-  leader(): { readonly node: string; readonly httpUrl: string } | null;
+  leader(): Leader | null;
+  /** Resolves once readers see everything that was acknowledged before this call, or after `timeoutMs`. */
+  confirmRead(timeoutMs: number): Promise<ReadOutcome>;
   faults(): FaultSettings;
   /** Changes the settings that `change` defines, and keeps the others. The change takes effect at once. */
   setFaults(change: FaultChange): void;

@@ -209,7 +209,7 @@ function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): s
   // The next page must come from a log that holds the entries seen so far, and the positions that this
   // request has required in its parameter `holds`.
   const anchor = tokenAt(Math.max(seen ?? 0, highestSeq(query.holds)), position, reader.outline);
-  return [...headers, 'Link', nextLink(ctx, page.next, anchor)];
+  return [...headers, 'Link', nextLink(ctx, query, page.next, anchor)];
 }
 
 /**
@@ -236,8 +236,10 @@ function sendBody(ctx: Context, headers: readonly string[], body: Buffer | Reada
  * Returns the Link header (RFC 8288) for the next page. It repeats the query with a new `from`, and with
  * `holds=anchor`, so that the next page comes from the same history.
  */
-function nextLink(ctx: Context, from: number, anchor: ResumeToken | null): string {
+function nextLink(ctx: Context, { linearizable }: ReadingQuery, from: number, anchor: ResumeToken | null): string {
   const query = new URLSearchParams(ctx.querystring);
+  // With `holds`, the next page is no default query, and would otherwise show uncommitted entries.
+  if (linearizable && !query.has('linearizable')) query.set('committed', 'true');
   if (anchor !== null) query.set('holds', tokenText(anchor));
   query.delete('fromVersion');
   query.delete('fromTime');

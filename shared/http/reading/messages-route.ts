@@ -3,11 +3,13 @@ import type { Context } from 'koa';
 import { permitRead } from '../grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '../problem';
 import { queryIn } from '../query';
+import { withConsistency } from './confirmation';
+import { filterOf } from './filters/filter';
 import { isLookup, sendPage, viewOf } from './finite-read';
 import { setFilterCount } from './headers';
 import { queuedLookups } from './limits/queued-lookups';
 import { EVERYTHING, parseReadingQuery, type ReadingQuery, refusedByTails } from './query';
-import { checkLog, linearized, positionFor, type Reading, waitForRequired } from './shown';
+import { checkLog, positionFor, type Reading, waitForRequired } from './shown';
 import { type ReadRequest, withTimeStart } from './start';
 import { type EntryFormat, JSON_ARRAY, JSON_LINES } from './stream';
 import { EVENT_STREAM } from './tail';
@@ -32,7 +34,8 @@ export async function sendEntries(ctx: Context, reading: Reading, attempt = 1): 
   // it is checked later, when the entry has been found.
   if (format === 'events' || !isLookup(asked)) permitRead(ctx, asked);
   checkLog(asked.log, reader);
-  const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
+  const isQuery = format !== 'events' && (asked.stream !== null || asked.id !== null || filterOf(asked) !== null);
+  const query = await withConsistency(ctx, asked, isQuery ? 'query' : 'plain', reading);
   const isStillHeld = await waitForRequired(ctx, query, reading);
   const waited = { asked, query, isStillHeld, attempt };
   // A tail that resumes ignores `fromTime`.

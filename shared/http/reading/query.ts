@@ -83,7 +83,7 @@ export const READING_QUERY = z.strictObject({
   linearizable: booleanParameter
     .default(false)
     .describe(
-      'At the master, once a majority confirms it: only committed entries, and all that were acknowledged before the request unless a failover has discarded them.',
+      'Once a majority confirms the master: only committed entries, and all that were acknowledged before the request unless a failover has discarded them. A read by `stream`, `id` or a filter, and a read of streams, is linearizable unless it names this parameter, `committed`, `minSeq`, `holds` or `log`.',
     ),
   /** Null means the log of this node's master, so a foreign node refuses the read. */
   log: logField.nullable().default(null).describe('The log to read, by its id or its whole identity.'),

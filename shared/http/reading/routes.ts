@@ -11,8 +11,9 @@ import type { Context } from 'koa';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { KindLimits } from '../concurrency-limit';
 import { permitRead } from '../grants/permit';
-import { invalidRequest, ProblemError } from '../problem';
+import { invalidRequest, PROBLEM_KINDS, ProblemError } from '../problem';
 import { parseQuery, readsQuery } from '../query';
+import { type Linearize, UnconfirmedRead, withConsistency } from './confirmation';
 import { sendEntry, seqParameter } from './entry-route';
 import { Slices } from './filters/slices';
 import { setPosition } from './headers';
@@ -20,17 +21,8 @@ import { createReads, type Reads } from './limits/reads';
 import { addListRoutes, type ListParts } from './lists/routes';
 import { type LogReader, windowOf } from './log-reader';
 import { sendEntries } from './messages-route';
-import { EVERYTHING, type ReadingQuery, STREAM_PATH, STREAM_QUERY } from './query';
-import {
-  checkLog,
-  type Linearize,
-  linearized,
-  positionFor,
-  positionOnceShown,
-  type Reading,
-  refuseLinearizable,
-  waitForRequired,
-} from './shown';
+import { EVERYTHING, STREAM_PATH, STREAM_QUERY } from './query';
+import { checkLog, positionFor, positionOnceShown, type Reading, waitForRequired } from './shown';
 import { sendStreamPages } from './stream-pages';
 import { EntryTails } from './tail';
 
@@ -39,8 +31,10 @@ interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActiv
   readonly reader: LogReader;
   /** Aborts when the server stops. Waiting clients then get a problem (503). */
   readonly stopping: AbortSignal;
-  /** Without this function, the node refuses linearizable reads. */
+  /** Without this function, the node refuses `linearizable=true`, and a default query shows what it holds. */
   readonly linearize?: Linearize;
+  /** Passes a read that this node cannot confirm on to the master, or returns null if it cannot. */
+  readonly forward?: ((ctx: Context) => Promise<void> | null) | undefined;
   /** The value of `Rlog-Role` in finite reads of `GET /messages` and in `GET /stream-pages`. */
   readonly role?: 'master' | 'secondary';
 }
@@ -50,32 +44,36 @@ interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActiv
  */
 export function addReadingRoutes(router: Router, options: ReadingOptions): Reads {
   const limits = { ...CLIENT_LIMITS, ...options };
-  const { linearize = refuseLinearizable } = options;
+  const { linearize = refuseLinearizable, forward } = options;
   const waits = new KindLimits(limits.readersMax);
   const slices = new Slices(options.reader);
   const { finite, following } = createReads(limits, options.reader);
   const tails = new EntryTails({ ...limits, slices, reads: following });
   const reading = { ...limits, waits, linearize, slices, tails, reads: finite };
-  router.get(
-    '/messages',
-    readsQuery((ctx) => sendEntries(ctx, reading)),
-  );
+  const get = (path: string, send: (ctx: Context) => Promise<void>): void =>
+    void router.get(path, readsQuery(forward === undefined ? send : orForwarded(send, forward)));
+  get('/messages', (ctx) => sendEntries(ctx, reading));
   // A request for one entry is not refused by MAX_READERS.
-  router.get(
-    '/messages/:seq',
-    readsQuery((ctx) => sendEntry(ctx, reading, seqParameter(ctx.params.seq))),
-  );
-  router.get(
-    '/streams/:name',
-    readsQuery((ctx) => sendStream(ctx, reading)),
-  );
-  const parts = { ...reading, shown: (ctx: Context, query: ReadingQuery) => positionOnceShown(ctx, query, reading) };
-  router.get(
-    '/stream-pages',
-    readsQuery((ctx) => sendStreamPages(ctx, parts)),
-  );
-  addListRoutes(router, parts);
+  get('/messages/:seq', (ctx) => sendEntry(ctx, reading, seqParameter(ctx.params.seq)));
+  get('/streams/:name', (ctx) => sendStream(ctx, reading));
+  const shown: ListParts['shown'] = (ctx, query, route) => positionOnceShown(ctx, query, route, reading);
+  const parts = { ...reading, shown };
+  get('/stream-pages', (ctx) => sendStreamPages(ctx, parts));
+  addListRoutes(get, parts);
   return following;
+}
+
+const refuseLinearizable: Linearize = async (_, kind) =>
+  kind === 'default' ? null : { kind: PROBLEM_KINDS.noMaster, detail: 'this node serves no linearizable reads' };
+
+function orForwarded(
+  send: (ctx: Context) => Promise<void>,
+  forward: (ctx: Context) => Promise<void> | null,
+): typeof send {
+  return (ctx) =>
+    send(ctx).catch(
+      (error: unknown) => (error instanceof UnconfirmedRead ? forward(ctx) : null) ?? Promise.reject(error),
+    );
 }
 
 async function sendStream(ctx: Context, reading: Reading): Promise<void> {
@@ -86,7 +84,7 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
   if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
   const asked = { ...EVERYTHING, ...read.data };
   checkLog(asked.log, reader);
-  const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
+  const query = await withConsistency(ctx, asked, 'query', reading);
   const isStillHeld = await waitForRequired(ctx, query, reading);
   const summary = await reader.lookUp(() => {
     if (!isStillHeld()) return null;

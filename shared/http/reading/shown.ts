@@ -1,7 +1,8 @@
 /**
  * Makes a read wait for what its query requires:
  *
- * - `linearizable`: this node has confirmed that it leads, and the head at that time is committed.
+ * - `linearizable`: a majority has confirmed the master, and its head at that time is committed here
+ *   (confirmation.ts).
  * - `minSeq`: the entry with that seq is visible here.
  * - `holds`: the log has the very entries that the client names, by their receipts or resume tokens.
  *
@@ -11,32 +12,20 @@
 import type { Context } from 'koa';
 import type { ClientLimits } from '#process/node-settings';
 import { logIdOf } from '#protocol/identity';
-import type { KindLimits } from '../concurrency-limit';
-import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
+import { PROBLEM_KINDS, ProblemError } from '../problem';
+import { type ConfirmationParts, withConsistency } from './confirmation';
 import type { Slices } from './filters/slices';
 import { setStaleness } from './headers';
 import type { Pin } from './history-check';
-import type { Reads } from './limits/reads';
 import type { LogReader, ReaderPosition } from './log-reader';
 import type { ReadingQuery } from './query';
 import { type EntryTails, foreignLog } from './tail';
-import { type WaitParts, waitUntilShown } from './wait';
+import { waitUntilShown } from './wait';
 
-/**
- * Confirms for a linearizable read that this node leads the log. Resolves with the head that the
- * read has to show, or with the reason why this node cannot serve it.
- */
-export type Linearize = (ctx: Context) => Promise<{ readonly head: number } | Problem>;
-
-export interface Reading extends ClientLimits, Pick<WaitParts, 'commitObstacle'> {
-  readonly reader: LogReader;
-  readonly linearize: Linearize;
+export interface Reading extends ClientLimits, ConfirmationParts {
   readonly role?: 'master' | 'secondary';
-  readonly stopping: AbortSignal;
   readonly tails: EntryTails;
-  readonly reads: Reads;
   readonly slices: Slices;
-  readonly waits: KindLimits;
 }
 
 /**
@@ -44,11 +33,16 @@ export interface Reading extends ClientLimits, Pick<WaitParts, 'commitObstacle'>
  * and so on) at that moment. The wait starts again if a required entry has been truncated meanwhile. Throws a
  * `ProblemError`.
  */
-export async function positionOnceShown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
+export async function positionOnceShown(
+  ctx: Context,
+  asked: ReadingQuery,
+  route: 'query' | 'at-master',
+  reading: Reading,
+): Promise<ReaderPosition> {
   checkLog(asked.log, reading.reader);
-  const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
+  const query = await withConsistency(ctx, asked, route, reading);
   const isStillHeld = await waitForRequired(ctx, query, reading);
-  return isStillHeld() ? positionFor(ctx, query, reading.reader) : positionOnceShown(ctx, asked, reading);
+  return isStillHeld() ? positionFor(ctx, query, reading.reader) : positionOnceShown(ctx, asked, route, reading);
 }
 
 /**
@@ -71,24 +65,6 @@ export async function waitForRequired(ctx: Context, query: ReadingQuery, reading
   const isShown = minSeq === 0 || (committed && minSeq <= reading.reader.position().commit);
   if (isShown && holds.length === 0) return () => true;
   return waitUntilShown(ctx, query, reading);
-}
-
-export async function refuseLinearizable(): Promise<Problem> {
-  return { kind: PROBLEM_KINDS.noMaster, detail: 'this node serves no linearizable reads' };
-}
-
-/**
- * Confirms that this node leads the log. Returns a query that waits until the confirmed head is committed,
- * and that reads only committed entries. Throws a `ProblemError`.
- */
-export async function linearized(
-  ctx: Context,
-  query: ReadingQuery,
-  { linearize, waits }: Reading,
-): Promise<ReadingQuery> {
-  const confirmed = await waits.of('reads wait for a confirmation').within(() => linearize(ctx));
-  if ('kind' in confirmed) throw new ProblemError(confirmed);
-  return { ...query, committed: true, minSeq: Math.max(query.minSeq, confirmed.head) };
 }
 
 /**

@@ -77,7 +77,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   // named.
   if (at !== null && (asked.linearizable || asked.minSeq > at)) throw new ProblemError(invalidRequest([AT_IS_FIXED]));
   // `shown` waits until the log satisfies `linearizable` and `minSeq`, and returns the log's position then.
-  const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) });
+  const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) }, 'query');
   const position = at === null ? current : { ...current, commit: at };
   const isIntact = pinHistory(reader, position.commit);
   const read = reads.of(ctx);

@@ -66,7 +66,14 @@ export class FakeSecondary implements SecondaryPort {
   }
 
   leader() {
-    return this.master === null ? null : { node: 'master', httpUrl: this.master };
+    return this.master === null ? null : { node: 'master', httpUrl: this.master, answersReads: this.onRead !== null };
+  }
+
+  /** How a linearizable read ends; null: the master is of 0.10.0. */
+  onRead: SecondaryPort['confirmRead'] | null = null;
+
+  async confirmRead(timeoutMs: number) {
+    return this.onRead?.(timeoutMs) ?? ({ outcome: 'unsupported' } as const);
   }
 
   masterUrl(): string | null {

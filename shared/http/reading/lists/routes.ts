@@ -11,15 +11,15 @@
  */
 
 import { Readable } from 'node:stream';
-import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { z } from 'zod';
 import { permitRead } from '#http/grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
-import { parseQuery, queryIn, readsQuery } from '#http/query';
+import { parseQuery, queryIn } from '#http/query';
 import { JSON_CONTENT_TYPE } from '#http/text-response';
 import { prefixesOf } from '#protocol/consumer-input';
 import { tokenAt, tokenText } from '#protocol/resume-token';
+import { namesNoConsistency } from '../confirmation';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setFilterCount, setHeaders } from '../headers';
 import { pinHistory } from '../history-check';
@@ -68,22 +68,20 @@ export interface ListParts {
    * Waits until the log shows what the query requires, and resolves with its position then. Throws a
    * `ProblemError`.
    */
-  readonly shown: (ctx: Context, query: ReadingQuery) => Promise<ReaderPosition>;
+  readonly shown: (ctx: Context, query: ReadingQuery, route: 'query' | 'at-master') => Promise<ReaderPosition>;
 }
 
-export function addListRoutes(router: Router, parts: ListParts): void {
+/** @param get adds a route for GET */
+export function addListRoutes(
+  get: (path: string, send: (ctx: Context) => Promise<void>) => void,
+  parts: ListParts,
+): void {
   const { reader, slices, stopping, isActive = () => null } = parts;
   const streams = new StreamLists(reader, slices);
   const consumers = new ConsumerList(reader, isActive);
   const search = new NameSearch(reader, slices, stopping);
-  router.get(
-    '/streams',
-    readsQuery((ctx) => sendStreams(ctx, streams, parts)),
-  );
-  router.get(
-    '/consumers',
-    readsQuery((ctx) => sendConsumers(ctx, { consumers, search }, parts)),
-  );
+  get('/streams', (ctx) => sendStreams(ctx, streams, parts));
+  get('/consumers', (ctx) => sendConsumers(ctx, { consumers, search }, parts));
 }
 
 async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, attempt = 1): Promise<void> {
@@ -92,7 +90,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   setFilterCount(ctx, { prefix });
   permitRead(ctx, { prefix });
   const minSeq = Math.max(asked.minSeq, asked.at ?? 0);
-  const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq });
+  const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq }, 'query');
   // The list shows the streams as of the commit `at`. This page scans the log backwards, starting at `from`.
   const at = asked.at ?? position.commit;
   const from = Math.min(asked.from ?? at, at);
@@ -138,6 +136,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     // Any node can serve the next page, because `at` fixes the commit and replaces `linearizable` and
     // `minSeq`. `holds` makes that node check that its log has the same entry at that commit.
     const query = new URLSearchParams(ctx.querystring);
+    if (namesNoConsistency(ctx)) query.set('committed', 'true');
     for (const name of ['linearizable', 'minSeq']) query.delete(name);
     for (const [name, value] of Object.entries({ at, from: page.next, holds: commitToken }))
       query.set(name, String(value));
@@ -157,7 +156,8 @@ async function sendConsumers(
   permitRead(ctx, { stream: name });
   const query = { ...EVERYTHING, ...asked };
   if (name === null) await search.advance(SEARCH_WAIT_MS);
-  const position = await parts.shown(ctx, query);
+  // Only the master knows which consumers are active.
+  const position = await parts.shown(ctx, query, 'at-master');
   // The slot is taken only after the wait, or lists that wait during an outage would lock out all reads.
   const read = parts.reads.of(ctx);
   read.admit();
