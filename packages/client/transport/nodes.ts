@@ -63,7 +63,7 @@ import { Liveness } from './liveness';
 import type { Contact } from './outages';
 import { type Connection, PROMPT_RESPONSE_MS_MAX, Prober } from './prober';
 import { Reply, type Watch } from './reply';
-import { effectOf, mayWait, queryOf, type RequestSpec, withTimeout } from './request-spec';
+import { effectOf, isServedBySecondaries, mayWait, queryOf, type RequestSpec, withTimeout } from './request-spec';
 import { mayDifferOnRetry, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
@@ -81,6 +81,11 @@ const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER }
 const WRITE_SILENCE_MS_MAX = 1_000;
 /** The weight of the newest response time in the moving averages `usualMs`. */
 const SAMPLE_WEIGHT = 1 / 8;
+/**
+ * After a node has redirected a linearizable read, such reads go straight to the master for this long. A
+ * lagging secondary would hold each of them for a second.
+ */
+const REDIRECTED_READS_MS = 10_000;
 
 interface NodesOptions {
   /** The listed addresses, without a trailing slash. */
@@ -128,6 +133,8 @@ export class Nodes {
    * every request.
    */
   private readonly usualMs = { prompt: 0, waiting: 0 };
+  /** The time at which a node last redirected a read that a secondary could have served. */
+  private readRedirectedAt = Number.NEGATIVE_INFINITY;
   /**
    * The log that a redirect has named for each unlisted address. Every request there names that log, because
    * the address may lead to another log from where this client runs. There is one entry for each master's
@@ -435,7 +442,7 @@ export class Nodes {
    */
   private async follow(spec: RequestSpec, attempt: Attempt): Promise<{ baseUrl: string; response: TransportResponse }> {
     const askedAt = this.clock.now();
-    let baseUrl = spec.baseUrl ?? this.cluster.pick(spec.isForMaster ? 'master' : 'any', askedAt);
+    let baseUrl = spec.baseUrl ?? this.firstAddressOf(spec, askedAt);
     attempt.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
       attempt.route.push(baseUrl);
@@ -458,6 +465,7 @@ export class Nodes {
       if (!this.options.urls.includes(address)) this.expectedLogs.set(address, log);
       baseUrl = address;
       this.cluster.recordMaster(baseUrl, askedAt);
+      if (isServedBySecondaries(spec)) this.readRedirectedAt = this.clock.now();
       // A 401 may only mean that the browser has dropped the token. The loop then sends the request straight
       // to the target, with the token.
       if (isHidden && response.status !== 401) return { baseUrl, response };
@@ -493,6 +501,16 @@ export class Nodes {
     await body?.cancel();
     if (!isAnswered) throw new UnreachableError(`${baseUrl} has answered a probe with ${status}`, false);
     return headers;
+  }
+
+  /**
+   * Picks the address for a request. A linearizable read prefers the master, which answers it soonest. But
+   * it does not leave the listed addresses for a master that an append has discovered.
+   */
+  private firstAddressOf(spec: RequestSpec, now: number): string {
+    const best = this.cluster.pick(spec.isForMaster ? 'master' : 'any', now);
+    const staysListed = isServedBySecondaries(spec) && now >= this.readRedirectedAt + REDIRECTED_READS_MS;
+    return staysListed && !this.options.urls.includes(best) ? this.cluster.pick('any', now) : best;
   }
 
   /**

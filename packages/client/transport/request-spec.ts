@@ -92,3 +92,8 @@ export function queryOf({ query = {} }: RequestSpec): string {
   }
   return text;
 }
+
+/** Whether the request is a linearizable read that a secondary can serve itself. */
+export function isServedBySecondaries({ path, query }: RequestSpec): boolean {
+  return query?.linearizable === true && path !== '/consumers' && path !== '/backup';
+}

@@ -19,7 +19,7 @@ export interface ActorParts {
   /** The client of the actor, or of its service, for the whole run. */
   readonly client: RlogClient;
   /** A further client, which does not know the master yet. */
-  readonly newClient: () => RlogClient;
+  readonly newClient: (urls?: readonly string[]) => RlogClient;
   /** The addresses of all links, in a new order at each call. */
   readonly urls: () => readonly string[];
 }

@@ -86,9 +86,9 @@ export class Actors {
     const { signal } = this.stopping;
     const random = this.parts.random.split(actor);
     const urls = (): string[] => this.drawUrls(random);
-    const newClient = (): ActorParts['client'] =>
+    const newClient = (listed = urls()): ActorParts['client'] =>
       new cluster.product.library.RlogClient({
-        urls: urls(),
+        urls: listed,
         retryMs: RETRY_MS,
         fetch: isDirect ? this.directFetch : undefined,
       });

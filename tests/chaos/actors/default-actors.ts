@@ -34,7 +34,8 @@ export const DEFAULT_READER: Actor = {
     const written = await append(parts);
     if (written === null) return;
     // A new client knows nothing of the append, and may begin at a lagging node.
-    const client = random.chance(0.5) ? parts.client : parts.newClient();
+    // One that lists a single node makes that node serve the reads, whatever its role.
+    const client = random.pick([parts.client, parts.newClient(), parts.newClient(parts.urls().slice(0, 1))]);
     const reads = Object.entries(defaultReads(parts, client, written)) as [Operation, Read][];
     // A node with the folder of the other log may serve that log until it hears from the master.
     if (written.seq > cluster.foreign.entries.length) reads.push(['stale get', lookUp(client, written.seq, STALE)]);
