@@ -34,6 +34,7 @@ import { longLog, start } from './rows/length';
 import { lists } from './rows/lists';
 import { oneClient } from './rows/one-client';
 import { overload } from './rows/overload';
+import { queries } from './rows/queries';
 import { catchUp, events, wholeLog } from './rows/reading';
 import { relay } from './rows/relay';
 import { retention } from './rows/retention';
@@ -70,6 +71,7 @@ const NAMED_ROWS: readonly Row[] = [
   badNode,
   stall,
   clientPolicy,
+  queries,
   budget,
   curves,
   blockedClients,
