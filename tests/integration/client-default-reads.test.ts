@@ -82,6 +82,35 @@ describe('at healthy nodes, after a transfer', () => {
   );
 
   test(
+    'a secondary answers a plain HTTP query with the append that was just acknowledged',
+    shared(async () => {
+      const node = cluster.node(FOLLOWER);
+      for (let count = 0; count < 20; count += 1) {
+        const stream = `query-${count}-`;
+        const { id } = await at(LEADER).append('1', { stream, w: count % 2 === 0 ? 1 : 'all' });
+        const paths = [`/streams?prefix=${stream}`, `/messages?stream=${stream}`, `/messages?id=${id}`];
+        const answers = await Promise.all(paths.map((path) => node.get(path)));
+        expect(answers.map((answer) => answer.json())).toMatchObject(paths.map(() => [{ stream }]));
+      }
+    }),
+  );
+
+  test(
+    'a client that lists only a secondary reads there, also after an append has found the master',
+    shared(async () => {
+      const { url } = cluster.node(FOLLOWER);
+      const origins: string[] = [];
+      const recording = (target, init) => {
+        if (target.includes('linearizable=true')) origins.push(new URL(target).origin);
+        return fetch(target, init);
+      };
+      const log = new RlogClient({ urls: [url], fetch: recording });
+      await log.append('1', { stream: 'staying' });
+      expect([await read(log, { stream: 'staying' }), origins]).toEqual([['1'], [url]]);
+    }),
+  );
+
+  test(
     'a client that lists only a lagging secondary reads what another has appended with w=1',
     shared(() =>
       whileLagging([LAGGING], async () => {

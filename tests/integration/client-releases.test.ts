@@ -46,6 +46,14 @@ needing('the full Git history', describe).each([
     expect(answer.headers.location).toBe(`${cluster.master.url}/in-log/${log}/messages`);
   });
 
+  it('serves a query at a secondary, and a linearizable read there only if both nodes are new', async () => {
+    const { seq } = await target.log.append('queried', { stream: 'queried', w: 'all' });
+    const secondary = cluster.node('secondary-1');
+    expect((await secondary.get('/messages?stream=queried')).json()).toMatchObject([{ seq }]);
+    const { status } = await secondary.get('/messages?stream=queried&linearizable=true');
+    expect(status).toBe(formerIds.length === 0 ? 200 : 307);
+  });
+
   it('appends in call order, once for each id, and only if the condition holds', async () => {
     const { log } = target;
     const stream = 'appended';
