@@ -57,7 +57,7 @@ describe.each([
     ['POST /messages', { message: 'theirs' }],
     ['POST /log/trim', { before: 2, purge: true }],
     ['DELETE /members/secondary-1', undefined],
-    ['GET /messages?linearizable=true', undefined],
+    ['GET /consumers?linearizable=true', undefined],
   ])(
     'gets %s no effect in the other log',
     onBoth(async (request, body) => {

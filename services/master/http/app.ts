@@ -4,7 +4,6 @@
  */
 import Router from '@koa/router';
 import type Koa from 'koa';
-import type { Context } from 'koa';
 import type { Logger } from 'pino';
 import { createHttpApp, type HttpAdapterSettings } from '#http/app';
 import { BodyBudget } from '#http/body/raw';
@@ -26,7 +25,7 @@ import type { WriteConcern } from '#protocol/write-concern';
 import type { MasterPort } from '../ports';
 import { BusyPeriod } from './append/busy-period';
 import { addAppendRoute } from './append/route';
-import { commitObstacleOf, confirmRead } from './confirm-read';
+import { commitObstacleOf, confirmQuery, confirmRead } from './confirm-read';
 import { addHistoryRoute } from './history-route';
 import { addLeaseRoutes, isConsumerActive } from './lease-routes';
 import { addMemberRoutes } from './member-routes';
@@ -67,7 +66,6 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   const busy = new BusyPeriod(master);
   const limits = { messageBytesMax, bodyBytesMax, budget, stalledMs };
   addAppendRoute(router, { master, defaultWriteConcern, ...limits, hasGrants: http.grants !== undefined, busy });
-  const linearize = (ctx: Context) => confirmRead(master, ctx);
   const isActive = (name: string): boolean | null => isConsumerActive(master, name);
   const forwarder = forwardToMaster({
     ...settings,
@@ -79,7 +77,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     role: 'master',
     reader: master.reader,
     stopping,
-    linearize,
+    linearize: (ctx, kind) => (kind === 'default' ? confirmQuery(master, ctx, stopping) : confirmRead(master, ctx)),
     commitObstacle: () => commitObstacleOf(master),
     forward: forwarder?.takeUnconfirmed,
     isActive,
@@ -89,7 +87,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
     backups: master.backups,
     reader: master.reader,
     reads,
-    linearize: (ctx) => waits.of('backups wait for a confirmation').within(() => linearize(ctx)),
+    linearize: (ctx) => waits.of('backups wait for a confirmation').within(() => confirmRead(master, ctx)),
     stopping,
   });
   addReplicationRoute(router, { master, defaultWriteConcern, waits, waitMsMax });

@@ -130,3 +130,18 @@ test('a master that is not confirmed, and a standby, refuse a default query with
       });
   }
 });
+
+test('a default query waits for the election of a master that has just started', async () => {
+  const master = new FakeMaster();
+  const service = await serve(master);
+  const confirmed = master.onRead;
+  master.reader.logHead = null;
+  master.onRead = () => ({ outcome: 'refused', problem: 'recovering', detail: '', quorum: {}, missing: [] });
+  const waiting = Promise.withResolvers();
+  master.leaderUrl = () => waiting.resolve() ?? null;
+  const answer = service.ask({ path: '/streams/a' });
+  await waiting.promise;
+  master.reader.logHead = 3;
+  master.onRead = confirmed;
+  expect((await answer).status).toBe(200);
+});
