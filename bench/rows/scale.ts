@@ -105,7 +105,9 @@ class Operations {
   }
 
   private async readStream({ url }: BenchNode): Promise<void> {
-    const events = (await (await fetch(`${url}/messages?stream=spread-${this.round}`)).json()) as unknown[];
+    const events = (await (
+      await fetch(`${url}/messages?stream=spread-${this.round}&committed=false`)
+    ).json()) as unknown[];
     if (events.length < EVENTS_PER_STREAM) throw new Error(`a stream has only ${events.length} events`);
   }
 

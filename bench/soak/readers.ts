@@ -29,9 +29,9 @@ const anyStream = (): string => `order-${below(STREAMS)}`;
 /** A round runs these in order. The names appear in the results. */
 export const READERS: Readonly<Record<string, Reader>> = {
   'reads of a range': (node) => read(node, `from=${anySeq(node)}&limit=${PAGE}`),
-  'reads of a stream': (node) => read(node, `stream=${anyStream()}&order=desc&limit=${PAGE}`),
-  'filtered reads': (node) => read(node, `prefix=order-&type=paid&from=${anySeq(node)}&limit=${PAGE}`),
-  'linearizable reads': (node) => read(node, `linearizable=true&order=desc&limit=${PAGE}`),
+  'reads of a stream': (node) => read(node, `stream=${anyStream()}&order=desc&limit=${PAGE}&committed=false`),
+  'filtered reads': (node) => read(node, `prefix=order-&type=paid&from=${anySeq(node)}&limit=${PAGE}&committed=false`),
+  'linearizable reads': (node) => read(node, `linearizable=true&order=desc&limit=${PAGE}&committed=false`),
   'reads that wait': (node) => read(node, `minSeq=${node.head() + 1}&order=desc&limit=1`),
   'reads left while waiting': ({ url }) => leaveWaiting(`${url}/messages?minSeq=${NEVER}`, LINES),
   'reads left halfway': ({ url }) => leaveAfterData(`${url}/messages`, LINES),
