@@ -13,6 +13,7 @@ import type { Page, ReadWindow } from '#protocol/stream-lookup';
 import { isRestricted, permitEntry } from '../grants/permit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
 import { respondWithText } from '../text-response';
+import { namesNoConsistency } from './confirmation';
 import { type EntryFilter, filterOf } from './filters/filter';
 import { findMatches, matchesOf } from './filters/matches';
 import type { Slices } from './filters/slices';
@@ -207,8 +208,10 @@ function pageHeaders(ctx: Context, page: Page, view: View, reader: LogReader): s
   if (view.filter !== null) headers.push('Rlog-Next', String(page.next ?? 0));
   if (page.next === null) return headers;
   // The next page must come from a log that holds the entries seen so far, and the positions that this
-  // request has required in its parameter `holds`.
-  const anchor = tokenAt(Math.max(seen ?? 0, highestSeq(query.holds)), position, reader.outline);
+  // request has required in its parameter `holds`. The later pages of a default query are not confirmed, so
+  // they require its confirmed head too. A lagging node would otherwise end the query early.
+  const confirmedSeq = query.linearizable && namesNoConsistency(ctx) ? query.minSeq : 0;
+  const anchor = tokenAt(Math.max(seen ?? 0, confirmedSeq, highestSeq(query.holds)), position, reader.outline);
   return [...headers, 'Link', nextLink(ctx, query, page.next, anchor)];
 }
 

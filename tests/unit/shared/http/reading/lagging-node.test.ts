@@ -1,0 +1,46 @@
+/** What callers get from a secondary that cannot keep up, or that waits for another node. */
+import pino from 'pino';
+import { createMasterApp } from '#master/http/app';
+import { CLIENT_LIMITS } from '#process/node-settings';
+import { createSecondaryApp } from '#secondary/http/app';
+import { FakeMaster } from '#tests/support/fakes/master';
+import { FakeSecondary } from '#tests/support/fakes/secondary';
+import { ask } from '#tests/support/http/ask';
+import { HttpService } from '#tests/support/http/http-service';
+
+const logger = pino({ level: 'silent' });
+const BEHIND = { outcome: 'failed', hindrance: 'behind', obstacle: null };
+
+const services = [];
+afterEach(() => Promise.all(services.splice(0).map((service) => service.stop())));
+
+async function serve(node, head, { readersMax = 1_000, forwardsToMaster = false } = {}) {
+  node.reader.log = new FakeSecondary().log;
+  node.reader.moveHead(head);
+  const http = { bodyBytesMax: 1024, forwardsToMaster, limits: { ...CLIENT_LIMITS, readersMax } };
+  const settings = { http, defaultWriteConcern: 1, logName: 'rlog' };
+  const createApp = node instanceof FakeMaster ? createMasterApp : createSecondaryApp;
+  const service = await HttpService.start(({ stopping }) =>
+    createApp({ master: node, secondary: node, logger, stopping, settings }),
+  );
+  services.push(service);
+  return service;
+}
+
+/** A secondary that holds two of its master's three entries. */
+async function lagging(options) {
+  const master = new FakeMaster();
+  const { url } = await serve(master, 3);
+  const node = Object.assign(new FakeSecondary(), { master: url, onRead: async () => BEHIND });
+  const service = await serve(node, 2, options);
+  return { master, node, get: (path) => ask(service.url, { path }) };
+}
+
+test('the later pages of a default query end no sooner than the log did at the first', async () => {
+  const { node, get } = await lagging({ forwardsToMaster: true });
+  const first = await get('/messages?positions=false&limit=1');
+  const next = /<(.*)>/.exec(first.headers.link)[1].replace('limit=1', 'limit=9');
+  expect((await get(`${next}&timeoutMs=1`)).status).toBe(504);
+  node.reader.moveHead(3);
+  expect((await get(next)).json().map(({ seq }) => seq)).toEqual([2, 3]);
+});
