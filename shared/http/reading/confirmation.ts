@@ -29,6 +29,16 @@ const ADVICE = 'To read what this node knows to be committed, which may miss rec
 export type ReadKind = 'requested' | 'at-master' | 'default';
 
 /**
+ * Each kind has its own limit. Default queries pile up at a lagging secondary, which can still send the other
+ * kinds to the master.
+ */
+const WAITS: Readonly<Record<ReadKind, string>> = {
+  requested: 'reads wait for a confirmation',
+  'at-master': 'lists of consumers wait for a confirmation',
+  default: 'queries wait for a confirmation',
+};
+
+/**
  * The seq up to which the read has to show the log, or the reason why this node cannot serve it. Null is for
  * a default query under a master of 0.10.0, which confirms no reads of other nodes. That query shows what the
  * node holds.
@@ -70,7 +80,7 @@ async function confirmed(
   kind: ReadKind,
   { linearize, waits }: ConfirmationParts,
 ): Promise<ReadingQuery> {
-  const confirmation = await waits.of('reads wait for a confirmation').within(() => linearize(ctx, kind));
+  const confirmation = await waits.of(WAITS[kind]).within(() => linearize(ctx, kind));
   if (confirmation === null) return asked;
   if ('kind' in confirmation) throw new UnconfirmedRead(confirmation);
   return { ...asked, committed: true, linearizable: true, minSeq: Math.max(asked.minSeq, confirmation.head) };

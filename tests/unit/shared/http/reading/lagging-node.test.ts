@@ -44,3 +44,17 @@ test('the later pages of a default query end no sooner than the log did at the f
   node.reader.moveHead(3);
   expect((await get(next)).json().map(({ seq }) => seq)).toEqual([2, 3]);
 });
+
+test('default queries that wait leave room for the reads that go to the master', async () => {
+  const { node, get } = await lagging({ readersMax: 1 });
+  const [begun, over] = [Promise.withResolvers(), Promise.withResolvers()];
+  node.onRead = async (timeoutMs) => (timeoutMs > 1_000 ? (begun.resolve() ?? over.promise) : BEHIND);
+  const waiting = get('/streams');
+  await begun.promise;
+  const statuses = [];
+  for (const path of ['/streams', '/messages?linearizable=true', '/consumers?linearizable=true'])
+    statuses.push((await get(path)).status);
+  over.resolve(BEHIND);
+  await waiting;
+  expect(statuses).toEqual([503, 307, 307]);
+});
