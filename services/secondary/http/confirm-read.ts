@@ -5,6 +5,7 @@ import { type Confirmation, DEFAULT_WAIT_MS, type ReadKind } from '#http/reading
 import { staleNode } from '#http/reading/staleness';
 import { foreignLog } from '#http/reading/tail';
 import type { ReadOutcome } from '../core/events';
+import type { SecondaryHealth } from '../health-schema';
 import { masterOrNone } from './master-routes';
 import type { SecondaryPort } from './ports';
 
@@ -31,10 +32,20 @@ function problemOf(
   const foreign = secondary.reader.foreign();
   if (foreign !== null) return foreignLog(foreign);
   if (hindrance === 'differs' || hindrance === 'removed') return staleNode(hindrance);
-  if (hindrance === 'behind') return staleNode('catching-up');
+  if (hindrance === 'behind') return behindProblem(secondary.health());
   if (hindrance === 'ended')
     return { kind: PROBLEM_KINDS.shuttingDown, detail: 'this node is shutting down or changing its role; retry' };
   if (secondary.masterUrl() === null) return masterOrNone(secondary, ctx);
   const detail = `the master has not confirmed this read in time${obstacle === null ? '' : `: ${obstacle}`}`;
   return { kind: PROBLEM_KINDS.recovering, detail };
+}
+
+/** Returns the problem of a node that lacks the confirmed record, with the causes that it knows of. */
+function behindProblem({ storage, broker, warning }: SecondaryHealth): Problem {
+  const problem = staleNode('catching-up');
+  const sentences = [problem.detail];
+  if (storage !== undefined) sentences.push('Its disk is full (DISK_FREE_MIN)');
+  if (broker.blocked) sentences.push("The broker's memory or disk alarm is on");
+  if (warning !== undefined) sentences.push(`Its /health warns: ${warning}`);
+  return { ...problem, detail: sentences.join('. ') };
 }

@@ -58,3 +58,14 @@ test('default queries that wait leave room for the reads that go to the master',
   await waiting;
   expect(statuses).toEqual([503, 307, 307]);
 });
+
+test.each([
+  [{ storage: { freeBytes: 1, freeBytesMin: 2 } }, 'DISK_FREE_MIN'],
+  [{ warning: 'The disk has completed no sync for 9 s' }, 'no sync for 9 s'],
+  [{ broker: { connected: true, blocked: true, consuming: true } }, 'alarm'],
+])('a default query names what keeps the node behind: %j', async (facts, cause) => {
+  const { node, get } = await lagging();
+  const health = { ...node.health(), ...facts };
+  node.health = () => health;
+  expect((await get('/streams')).json()).toMatchObject({ status: 503, detail: expect.stringContaining(cause) });
+});
