@@ -12,8 +12,10 @@ import { LOG_HEADER } from '#http/expected-log';
 import { FORWARDED_HEADER } from '#http/not-master';
 import { onClose } from '#http/on-close';
 import { isAppend, type Problem, ProblemError, sendProblem } from '#http/problem';
+import { queryIn } from '#http/query';
 import { sendRefusal } from '#http/refusal';
 import { respondWithText } from '#http/text-response';
+import { parseWriteConcern } from '#protocol/write-concern';
 import { type AskNode, Unanswered } from './ask-node';
 
 /** These request headers are passed on to the other node. */
@@ -31,6 +33,9 @@ const RESPONSE_HEADERS =
  * broken connection.
  */
 const WHOLE_BYTES_MAX = 64 * 1024;
+
+/** The highest numeric write concern whose requests have a limit of their own. */
+const OWN_LIMIT_W_MAX = 9;
 
 /** Matches the path at the start of a `Link` header of the form `</path>; rel="next"`. */
 const LINK_PATH = /(?<=^<)\/[^>]*/;
@@ -53,13 +58,13 @@ interface Target {
 
 /**
  * Takes a slot until the client has its whole response, or has left. Returns the refusal if no slot is free.
- * Each route has its own limit, and so have tails, which hold their slots for good.
+ * Each route has its own limit, and so have tails, which hold their slots for good, and each `w` in a query.
  * @param route the pattern of the route at the other node
  */
 export function takeSlot(ctx: Context, route: string, limits: KindLimits): Problem | null {
   const { res, method } = ctx;
   const kind = ctx.get('Accept').includes('text/event-stream') ? 'tails' : 'requests';
-  const concurrency = limits.of(`${kind} of ${method} ${route} wait for another node`);
+  const concurrency = limits.of(`${kind} of ${method} ${route}${concernOf(ctx)} wait for another node`);
   try {
     concurrency.take();
   } catch (error) {
@@ -68,6 +73,14 @@ export function takeSlot(ctx: Context, route: string, limits: KindLimits): Probl
   }
   onClose(res, () => concurrency.give());
   return null;
+}
+
+/** Describes the query's write concern. High numbers share one text, because each text creates a limit. */
+function concernOf(ctx: Context): string {
+  const { w } = queryIn(ctx);
+  const concern = typeof w === 'string' ? parseWriteConcern(w) : null;
+  if (concern === null) return '';
+  return typeof concern === 'number' && concern > OWN_LIMIT_W_MAX ? ' with a high w' : ` with w=${concern}`;
 }
 
 /** Sends the request, whose body must be unread. */

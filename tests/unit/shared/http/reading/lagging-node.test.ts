@@ -69,3 +69,17 @@ test.each([
   node.health = () => health;
   expect((await get('/streams')).json()).toMatchObject({ status: 503, detail: expect.stringContaining(cause) });
 });
+
+test.each(['', '/nodes/master'])('waits for w=all at "%s/" leave room for those for a majority', async (prefix) => {
+  const { master, get } = await lagging({ readersMax: 1, forwardsToMaster: true });
+  const [begun, over] = [Promise.withResolvers(), Promise.withResolvers()];
+  const held = { outcome: 'acknowledged', seq: 2, w: 2, acks: [] };
+  master.onAwaitHeld = ({ writeConcern }) => (writeConcern === 'all' ? (begun.resolve() ?? over.promise) : held);
+  const waitFor = (w) => get(`${prefix}/messages/2/replication?w=${w}`);
+  const waiting = waitFor('all');
+  await begun.promise;
+  const statuses = [(await waitFor('all')).status, (await waitFor('majority')).status, (await waitFor(2)).status];
+  over.resolve(held);
+  await waiting;
+  expect(statuses).toEqual([503, 200, 200]);
+});
