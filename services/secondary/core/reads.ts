@@ -8,8 +8,9 @@
  * acknowledged before the request left. It says nothing about a read that arrived later.
  *
  * Each read has a random id, and a request carries the id of the newest read that waits. A reply therefore
- * confirms that read and the older ones, however late or often it arrives. A reply to a former process, or
- * to a read that has ended, matches no read. Time only decides when to ask again and when to give up.
+ * confirms that read and the older ones, however late or often it arrives. That holds even if the named read
+ * has given up. A reply to a former process matches no read. Time only decides when to ask again and when to
+ * give up.
  */
 import type { MessageOf } from '#protocol/wire/messages';
 import type { ReadHindrance, ReadOutcome, SecondaryEffect } from './events';
@@ -30,6 +31,8 @@ interface Target {
 interface WaitingRead {
   readonly id: string;
   readonly deadline: number;
+  /** The ids of later reads that have given up. A request with such an id has left after this read arrived. */
+  readonly laterIds: string[];
   /** It is null until the master has confirmed the read. */
   target: Target | null;
 }
@@ -48,7 +51,7 @@ export class LinearizableReads {
   ) {}
 
   begin(id: string, deadline: number): void {
-    this.waiting.push({ id, deadline, target: null });
+    this.waiting.push({ id, deadline, laterIds: [], target: null });
   }
 
   /** Handles the master's reply. */
@@ -67,7 +70,10 @@ export class LinearizableReads {
 
   /** Returns the reads that had arrived when the request with this id left. */
   coveredBy(id: string): readonly WaitingRead[] {
-    return this.waiting.slice(0, this.waiting.findLastIndex((read) => read.id === id) + 1);
+    return this.waiting.slice(
+      0,
+      this.waiting.findLastIndex((read) => read.id === id || read.laterIds.includes(id)) + 1,
+    );
   }
 
   /** Makes the reads ask the next master. After a force, its log can lack the records that they wait for. */
@@ -94,12 +100,18 @@ export class LinearizableReads {
   /** Gives up the reads whose time is over. It must be called at each tick. */
   expire(now: number, out: SecondaryEffect[]): void {
     if (this.waiting.length === 0) return;
-    for (const read of this.waiting.filter(({ deadline }) => deadline <= now)) {
+    const kept: WaitingRead[] = [];
+    for (const read of this.waiting) {
+      if (read.deadline > now) {
+        kept.push(read);
+        continue;
+      }
+      kept.at(-1)?.laterIds.push(read.id, ...read.laterIds);
       const hindrance = this.hindranceOf(read, now);
       const obstacle = hindrance === 'unconfirmed' ? this.obstacle : null;
       out.push({ do: 'answerReads', ids: [read.id], outcome: { outcome: 'failed', hindrance, obstacle } });
     }
-    this.waiting = this.waiting.filter(({ deadline }) => deadline > now);
+    this.waiting = kept;
   }
 
   /** Returns whether readers see the target. It records the target's commit as far as this log reaches. */

@@ -1,0 +1,42 @@
+/** Linearizable reads during slow commits and outages: they succeed in time, or name the cause. */
+import { SimCluster } from '../support/fakes/sim-cluster';
+
+let readCount = 0;
+
+function started(options = {}) {
+  const cluster = new SimCluster(options);
+  cluster.start('master', ...cluster.members);
+  cluster.runUntil(
+    'all are voters',
+    () => cluster.leader !== null && cluster.masterMachine.view.isConfigurationComplete,
+  );
+  const request = cluster.append('m', 'all');
+  cluster.runUntil('it is acknowledged', () => cluster.answerOf(request) === 'acknowledged');
+  return cluster;
+}
+
+/** Begins a read, whose `outcome` is set when it ends. */
+function begin(cluster, timeoutMs = 3_000, node = 'secondary-1') {
+  const read = {};
+  cluster.world.secondaryOf(node).read(`read-${readCount++}`, timeoutMs, (outcome) => Object.assign(read, outcome));
+  return read;
+}
+
+function ended(cluster, read) {
+  cluster.runUntil('the read ends', () => read.outcome !== undefined);
+  return read;
+}
+
+test('a reply confirms a patient read although the read that it names has given up', () => {
+  const cluster = started();
+  for (const node of cluster.members) cluster.slowStore(node, 1_100);
+  let patient = null;
+  for (let step = 0; step < 50; step += 1) {
+    cluster.append('m', 1);
+    cluster.run(10);
+    if (step === 20) patient = begin(cluster);
+    begin(cluster, 1_000);
+    cluster.run(90);
+  }
+  expect(ended(cluster, patient).outcome).toBe('confirmed');
+});
