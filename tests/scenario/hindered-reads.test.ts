@@ -40,3 +40,22 @@ test('a reply confirms a patient read although the read that it names has given 
   }
   expect(ended(cluster, patient).outcome).toBe('confirmed');
 });
+
+test('a read names the voters for which a new master waits', () => {
+  const secondaries = ['secondary-1', 'secondary-2', 'secondary-3', 'secondary-4'];
+  const cluster = started({ secondaries });
+  cluster.kill('master');
+  cluster.start('master');
+  cluster.runUntil('it is elected', () => cluster.masterMachine.view.leadership !== null);
+  cluster.kill(...secondaries.slice(1));
+  cluster.run(8_000);
+  expect(cluster.masterMachine.view.phaseName).toBe('recovering');
+  expect(ended(cluster, begin(cluster)).obstacle).toContain('secondary-4');
+});
+
+test('a read at a node that is no member says so', () => {
+  const cluster = started();
+  cluster.start('secondary-9');
+  cluster.run(2_000);
+  expect(ended(cluster, begin(cluster, 3_000, 'secondary-9')).obstacle).toContain('rlog members add secondary-9');
+});

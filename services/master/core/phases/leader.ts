@@ -110,7 +110,7 @@ export class Leader implements Phase {
       case 'readIndex':
         return beginRead(state, leadership, event.request, step);
       case 'memberRead':
-        if (event.replyTo === null || !this.accepts('readIndex') || this.isSilent(step.now)) return;
+        if (event.replyTo === null || state.isStopping || this.raft.isLockedOut || this.isSilent(step.now)) return;
         return this.memberReads.begin(event.message, event.replyTo, step);
       case 'remove':
       case 'admit':

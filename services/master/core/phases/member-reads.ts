@@ -39,17 +39,23 @@ export class MemberReads {
     private readonly leadership: Leadership,
   ) {}
 
-  /** Takes a request, unless its sender is no member that follows this leadership and holds its log. */
+  /**
+   * Takes a request, unless its sender is no member that follows this leadership and holds its log. A leader
+   * that is not open yet takes none, and only reports what hinders it.
+   */
   begin(message: MessageOf<'read'>, replyTo: string, step: Step): void {
     const { log, membership } = this.state;
     const { sender } = this.leadership;
     const { node, id } = message;
-    const isFollower = isSameEpoch(message, sender) && message.log === sender.log && membership.members.includes(node);
-    if (!isFollower || !membership.table.agrees(node)) return;
-    const obstacle = this.obstacle(step)?.slice(0, OBSTACLE_LENGTH_MAX);
+    if (!isSameEpoch(message, sender) || message.log !== sender.log) return;
+    const isMember = membership.members.includes(node);
+    if (isMember && !membership.table.agrees(node)) return;
+    const cause = isMember ? this.obstacle(step) : `This node is no member of the log: rlog members add ${node}`;
+    const obstacle = cause?.slice(0, OBSTACLE_LENGTH_MAX);
     // The request keeps waiting, because the obstacle may pass. The member reports it only if its read fails.
     if (obstacle !== undefined)
       step.out.push({ do: 'send', to: replyTo, message: { type: 'readable', ...sender, id, obstacle } });
+    if (!isMember || !this.leadership.open) return;
     if (this.waiting.filter((each) => each.message.node === node).length >= REQUESTS_MAX) return;
     this.waiting.push({ message, replyTo, head: log.durableSeq });
     this.leadership.awaitOthers(log.durableIndex);
@@ -85,6 +91,7 @@ export class MemberReads {
   private obstacle(step: Step): string | null {
     const { log, membership, fullNodes } = this.state;
     if (!membership.hasMajority) return refusalWithoutVoters(this.state, step).detail;
-    return membership.lacksSpace && log.commitSeq < log.durableSeq ? withoutSpace(fullNodes) : null;
+    const needsCommit = !this.leadership.open || log.commitSeq < log.durableSeq;
+    return membership.lacksSpace && needsCommit ? withoutSpace(fullNodes) : null;
   }
 }
