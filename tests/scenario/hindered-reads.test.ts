@@ -59,3 +59,16 @@ test('a read at a node that is no member says so', () => {
   cluster.run(2_000);
   expect(ended(cluster, begin(cluster, 3_000, 'secondary-9')).obstacle).toContain('rlog members add secondary-9');
 });
+
+test('a master whose election an alarm has interrupted names the alarm', () => {
+  const cluster = started();
+  cluster.kill('master');
+  cluster.start('master');
+  cluster.runUntil('it campaigns', () => cluster.masterMachine.view.refusal(cluster.now).detail.includes('vote'));
+  cluster.world.setBlocked(true);
+  cluster.run(500);
+  expect(cluster.masterMachine.view.refusal(cluster.now)).toMatchObject({
+    problem: 'recovering',
+    detail: expect.stringContaining('alarm'),
+  });
+});

@@ -98,7 +98,7 @@ export function refusalOf(master: AvailabilityFacts, now: number, entries?: read
   if (anotherLog !== null) return refuse('another-log', anotherLog);
   if (phaseName === 'recovering') {
     if (master.isBootstrapping(now) && !quorum.ok) return withoutQuorum();
-    return refuse('recovering', `Waiting for ${master.waitingFor(now)}.`);
+    return refuse('recovering', `Waiting for ${master.waitingFor(now)}.${master.link.blocked ? ` ${ALARM}` : ''}`);
   }
   if (master.isCutOff)
     return refuse('recovering', 'The connection to the broker is lost, and another node may be elected meanwhile.');
