@@ -56,7 +56,10 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     replication: (seq) => view.replication(seq),
     history: (seq) => history.of(seq),
     leaderUrl: () => (view.phaseName === 'standby' ? redirectBaseOf(view.otherLeader) : null),
-    leadingElsewhere: () => (view.phaseName === 'standby' ? view.otherLeader : null),
+    leadingElsewhere: () => {
+      const leader = view.phaseName === 'standby' ? view.otherLeader : null;
+      return leader && { node: leader.node, httpUrl: leader.httpUrl, isFormerRelease: leader.answersReads !== true };
+    },
     nodes: () => view.nodes,
     whatIf: (lost) => view.whatIf(performance.now(), lost, broker.standbys.names),
     removeMember: (node) => operators.changeMember('remove', node),

@@ -69,9 +69,9 @@ export interface MasterPort {
   leaderUrl(): string | null;
   /**
    * Returns the id and URL of the master that leads while this one is a standby. Returns null if this master
-   * is not a standby, or has heard no leader.
+   * is not a standby, or has heard no leader. `isFormerRelease` marks a leader of 0.10.0.
    */
-  leadingElsewhere(): { readonly node: string; readonly httpUrl: string } | null;
+  leadingElsewhere(): { readonly node: string; readonly httpUrl: string; readonly isFormerRelease?: boolean } | null;
   /** Returns this node's part of `GET /state`. */
   report(): MasterReport;
   /**

@@ -19,6 +19,8 @@ export interface LockOwner {
   readonly log: Identity | null;
   /** True if every node of that log is promotable. Otherwise the nodes have fixed roles. */
   readonly isAllPromotable?: true | undefined;
+  /** True unless that master is of 0.10.0, under which a query is not linearizable by default. */
+  readonly answersReads?: true | undefined;
 }
 
 export class BrokerLink {

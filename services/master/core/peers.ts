@@ -181,12 +181,18 @@ function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): voi
  * Records the announcing leader as the owner of the lock. It is called only while this node is locked out.
  */
 function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: Step): void {
-  const { node, httpUrl, log, equal: isAllPromotable } = message;
+  const { node, httpUrl, log, answersReads, equal: isAllPromotable } = message;
   const { broker, hardState, settings } = state;
   // A standby with a fixed role never leads a log whose nodes are all promotable, so the operator is told.
   if (isAllPromotable && broker.owner?.isAllPromotable !== true && settings.promotable !== true)
     step.out.push(trace('error', 'standby.useless', { peer: node }));
-  broker.recordOwner({ node, httpUrl, log, ...(isAllPromotable && { isAllPromotable }) });
+  broker.recordOwner({
+    node,
+    httpUrl,
+    log,
+    ...(answersReads && { answersReads }),
+    ...(isAllPromotable && { isAllPromotable }),
+  });
   if (log === null || log !== state.log.outline.identity || log !== hardState.identity) return;
   // A standby does not replicate, but it may hold entries from its time as the leader. It must trim and purge
   // those entries too.

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Context } from 'koa';
 import { onlyAtMaster } from '#http/not-master';
 import type { Problem } from '#http/problem';
-import { DEFAULT_WAIT_MS } from '#http/reading/confirmation';
+import { type Confirmation, DEFAULT_WAIT_MS } from '#http/reading/confirmation';
 import { refusedProblem } from '../appends/answer';
 import type { MasterPort } from '../ports';
 
@@ -29,16 +29,12 @@ export async function confirmRead(
  * plain HTTP client may not retry.
  * @param stopping ends that wait
  */
-export async function confirmQuery(
-  master: MasterPort,
-  ctx: Context,
-  stopping: AbortSignal,
-): ReturnType<typeof confirmRead> {
+export async function confirmQuery(master: MasterPort, ctx: Context, stopping: AbortSignal): Promise<Confirmation> {
   const deadline = performance.now() + DEFAULT_WAIT_MS;
   // Only a master that leads knows the head of the log.
   const hasLeader = (): boolean => master.reader.position().logHead !== null || master.leaderUrl() !== null;
   while (!hasLeader() && !stopping.aborted && performance.now() < deadline) await delay(ELECTION_POLL_MS);
-  return confirmRead(master, ctx);
+  return master.leadingElsewhere()?.isFormerRelease ? null : confirmRead(master, ctx);
 }
 
 /** Returns the problem (503) for a confirmed read whose head an outage keeps from being committed, or null. */

@@ -145,3 +145,12 @@ test('a default query waits for the election of a master that has just started',
   master.onRead = confirmed;
   expect((await answer).status).toBe(200);
 });
+
+test('under a master of 0.10.0, a query shows what a standby holds', async () => {
+  const leadingElsewhere = () => ({ node: 'other', httpUrl: 'http://localhost:1', isFormerRelease: true });
+  const standby = Object.assign(new FakeMaster(), { leadingElsewhere, onRead: jest.fn() });
+  const service = await serve(standby);
+  standby.reader.commit = 1;
+  expect((await service.ask({ path: '/messages?positions=false' })).json()).toHaveLength(3);
+  expect(standby.onRead).not.toHaveBeenCalled();
+});
