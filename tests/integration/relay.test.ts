@@ -235,7 +235,10 @@ it('publishes after either remedy for an exchange of another type', async () => 
   await relay.end('SIGTERM');
   await cluster.onBroker((channel) => channel.deleteExchange(exchange));
   const [seq] = await fill('mistyped', 1);
-  await says(startRelay('mistyped'), `Publishing from entry ${seq}.`);
+  const again = startRelay('mistyped');
+  await says(again, `entry ${seq} is unroutable`);
+  await bind('mistyped', { exchange: { autoDelete: false } });
+  await says(again, `Publishing from entry ${seq}.`);
 });
 
 it('exits for wrong credentials, another exchange type and trimmed input', async () => {
