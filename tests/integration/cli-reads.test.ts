@@ -67,7 +67,7 @@ async function readsBeforeAndAfterCrash(cluster: RealCluster): Promise<void> {
   for (const [command, out] of READS) {
     const passedOn = await rlog(command, [secondary]);
     expect(passedOn).toMatchObject({ code: 0, out });
-    expect(passedOn.complaints).toMatch(/^rlog: the master answered, .* is a secondary; .*--allow-stale/);
+    expect(passedOn.complaints).toMatch(/^rlog: the master confirms this read, .* is a secondary; .*--allow-stale/);
     for (const nodes of [[cluster.master], [secondary, cluster.master]]) {
       const complaints = command === 'consumers' ? 'rlog: no consumer is listed\n' : '';
       expect(await rlog(command, nodes)).toMatchObject({ code: 0, out, complaints });

@@ -44,7 +44,7 @@ afterAll(async () => {
 const COMMANDS = [
   ['append m --stream shipping.2', 0, /4/],
   ['append m --stream orders.card-1', 1, DENIED],
-  ['list --stream shipping.1', 0, /^2\tshipping\.1.*the master answered/s],
+  ['list --stream shipping.1', 0, /^2\tshipping\.1.*the master confirms/s],
   ['list --prefix shipping.1', 0, /^2\tshipping\.1/],
   ['list --stream shipping.1 --uncommitted', 0, /^2\tshipping\.1[^\n]*\n$/],
   ['list --allow-stale', 1, DENIED],
@@ -54,7 +54,7 @@ const COMMANDS = [
   ['get 1', 1, DENIED],
   ['get 1000', 1, /there is no entry 1000/],
   ['tail --stream shipping.1', 0, /^2\tshipping\.1/],
-  ['tail --prefix shipping.1 -n 0', 0, /^rlog: the master answered/],
+  ['tail --prefix shipping.1 -n 0', 0, /^rlog: the master confirms/],
   ['tail', 1, DENIED],
   ['streams --prefix shipping.1', 0, /shipping\.1/],
   ['streams', 1, DENIED],

@@ -52,7 +52,7 @@ export function isLinearizable({ linearizable = true, committed = true }: ReadMo
 
 /**
  * Returns the mode that the options choose, as soon as the log can serve it. A user who names only a
- * secondary may mean to look at that node, and is told that the master answers instead.
+ * secondary may mean to look at that node, and is told that the result does not show its lag.
  * @throws WrongUse, RlogError
  */
 export async function readyMode(values: ReadValues, context: Context): Promise<ReadMode> {
@@ -62,7 +62,7 @@ export async function readyMode(values: ReadValues, context: Context): Promise<R
   await requireMaster(`to read a running node without a master, add ${flags}`, context);
   const [url = '', ...others] = context.urls;
   if (others.length === 0 && (await isSecondaryAt(url, context)))
-    notify(context, `the master answered, because ${url} is a secondary; to read that node, add ${flags}`);
+    notify(context, `the master confirms this read, because ${url} is a secondary; to see its lag, add ${flags}`);
   return mode;
 }
 
