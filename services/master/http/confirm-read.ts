@@ -33,8 +33,14 @@ export async function confirmQuery(master: MasterPort, ctx: Context, stopping: A
   const deadline = performance.now() + DEFAULT_WAIT_MS;
   // Only a master that leads knows the head of the log.
   const hasLeader = (): boolean => master.reader.position().logHead !== null || master.leaderUrl() !== null;
+  const confirm = async (): Promise<Confirmation> =>
+    master.leadingElsewhere()?.isFormerRelease ? null : confirmRead(master, ctx);
+  if (hasLeader()) return confirm();
+  const first = await confirm();
+  if (first === null || !('kind' in first)) return first;
   while (!hasLeader() && !stopping.aborted && performance.now() < deadline) await delay(ELECTION_POLL_MS);
-  return master.leadingElsewhere()?.isFormerRelease ? null : confirmRead(master, ctx);
+  // A promotable node that is not elected ends its role. It would then only say that it is shutting down.
+  return stopping.aborted ? first : confirm();
 }
 
 /** Returns the problem (503) for a confirmed read whose head an outage keeps from being committed, or null. */

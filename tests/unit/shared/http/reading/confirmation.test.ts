@@ -154,3 +154,17 @@ test('under a master of 0.10.0, a query shows what a standby holds', async () =>
   expect((await service.ask({ path: '/messages?positions=false' })).json()).toHaveLength(3);
   expect(standby.onRead).not.toHaveBeenCalled();
 });
+
+test('a default query names what the election has lacked, also if the role ends meanwhile', async () => {
+  const master = new FakeMaster();
+  const service = await serve(master);
+  master.reader.logHead = null;
+  const quorum = { required: 2, alive: 1 };
+  const refusal = (problem, detail) => ({ outcome: 'refused', problem, detail, quorum, missing: [], retryAfterS: 1 });
+  master.onRead = () => {
+    void service.server.close();
+    master.onRead = () => refusal('shutting-down', 'This master is shutting down.');
+    return refusal('recovering', 'Waiting for secondary-1.');
+  };
+  expect((await service.ask({ path: '/streams/a' })).json().detail).toContain('Waiting for secondary-1');
+});
