@@ -29,6 +29,7 @@ import { crowds } from './rows/crowds';
 import { failover } from './rows/failover';
 import { failoverBreak } from './rows/failover-break';
 import { failoverPause } from './rows/failover-pause';
+import { fastReader } from './rows/fast-reader';
 import { filter } from './rows/filter';
 import { longLog, start } from './rows/length';
 import { lists } from './rows/lists';
@@ -41,7 +42,7 @@ import { retention } from './rows/retention';
 import { scale } from './rows/scale';
 import { sizing } from './rows/sizing';
 import { slowElections, slowFailover } from './rows/slow-failover';
-import { slowReaders } from './rows/slow-readers';
+import { crowdProbes, slowReaders } from './rows/slow-readers';
 import { soak } from './rows/soak';
 import { stall } from './rows/stall';
 import { conditionalAppends, manyStreams } from './rows/streams';
@@ -90,6 +91,8 @@ const NAMED_ROWS: readonly Row[] = [
   longestTurn,
   slowReaders,
   crowds,
+  crowdProbes,
+  fastReader,
   filter,
   lists,
   appendCpu,

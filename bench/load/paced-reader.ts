@@ -41,6 +41,12 @@ export class PacedReader {
     });
   }
 
+  /** Leaves the response, as a client does after its timeout, and asks again. */
+  reconnect(): void {
+    this.close();
+    this.connect();
+  }
+
   close(): void {
     const { request } = this;
     this.request = null;

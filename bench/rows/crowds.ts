@@ -13,6 +13,7 @@ import { longest, turnsSince } from './turns';
 
 /** Half of the memory that Compose gives a node. */
 const RSS_MIB_MAX = 512;
+const STALLED_RSS_MIB_MAX = 400;
 const TURN_MS_MAX = 300;
 /** The time for which a crowd that takes nothing stays. */
 const STALL_MS = 15_000;
@@ -32,7 +33,7 @@ const pages = (...streams: readonly string[]): string =>
 
 async function oneCachedStream(node: BenchNode): Promise<void> {
   await appendAll(node, 30_000, (at) => ({ stream: 'a', message: `event ${at}` }));
-  await (await fetch(`${node.url}/messages?stream=a`)).arrayBuffer();
+  await (await fetch(`${node.url}/messages?stream=a&committed=false`)).arrayBuffer();
 }
 
 function manyStreams(node: BenchNode): Promise<void> {
@@ -48,7 +49,7 @@ const CROWDS: readonly Crowd[] = [
     title: '100 reads of one stream of 30,000 entries',
     fill: oneCachedStream,
     count: 100,
-    requestOf: () => read('/messages?stream=a'),
+    requestOf: () => read('/messages?stream=a&committed=false'),
   },
   { title: 'the same through /stream-pages', fill: oneCachedStream, count: 100, requestOf: () => pages('a') },
   {
@@ -61,13 +62,13 @@ const CROWDS: readonly Crowd[] = [
     title: '600 reads of a stream of 1.2 MB',
     fill: manyStreams,
     count: 600,
-    requestOf: (at) => read(`/messages?stream=s${at}`),
+    requestOf: (at) => read(`/messages?stream=s${at}&committed=false`),
   },
   {
     title: '300 filtered reads of six entries of 1 MB',
     fill: largeEntries(6),
     count: 300,
-    requestOf: () => read('/messages?header=h:1'),
+    requestOf: () => read('/messages?header=h:1&committed=false'),
   },
   {
     title: '1,000 reads and 1,000 tails that take nothing',
@@ -115,7 +116,14 @@ async function measureCrowd(context: BenchContext, id: string, crowd: Crowd): Pr
     : [`${outcomes.filter(Boolean).length} whole responses in ${seconds.toFixed(1)} s`];
   const bounded = (max: number): Partial<RowResult> => ({ lessIsBetter: true, floor: max, goal: max });
   return [
-    { id: `${id}-rss`, title: `${crowd.title}: peak RSS`, value: rssMiB, unit: 'MiB', ...bounded(RSS_MIB_MAX), notes },
+    {
+      id: `${id}-rss`,
+      title: `${crowd.title}: peak RSS`,
+      value: rssMiB,
+      unit: 'MiB',
+      ...bounded(crowd.isStalled ? STALLED_RSS_MIB_MAX : RSS_MIB_MAX),
+      notes,
+    },
     {
       id: `${id}-turn`,
       title: `${crowd.title}: longest turn`,

@@ -4,7 +4,7 @@
  * bench/README.md shows how to run the row with small ones.
  */
 import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
+import { get, request as httpRequest, type IncomingMessage } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BenchNode } from '../cluster';
 import { digits } from '../digits';
@@ -14,13 +14,17 @@ import type { BenchContext, Row, RowResult } from '../row';
 
 /** A wait is given up after this time, and then reported with this value. */
 const BOUND_S = 30;
-/** The time in which a crowd fills the node's memory for reads. */
+/** The time in which a crowd fills its sockets' buffers. */
 const SETTLE_MS = 3_000;
 const LARGE_ENTRIES = 60;
 const FAST_TAIL: Pace = { bytesPerSecond: Number.POSITIVE_INFINITY, isTail: true };
 const SLOW_BYTES_PER_SECOND = 200_000;
 /** A link of 400 kbit/s. */
 const SLOWEST_BYTES_PER_SECOND = 50_000;
+/** The reads and the tails of `probesInCrowd` each stay below `MAX_READERS`. */
+const PROBED_CROWD = 1_800;
+const PROBING_S = 15;
+const PROBE_PAUSE_MS = 100;
 
 /** A sole master, and the readers that a scenario has opened at it. */
 class Scene {
@@ -76,19 +80,28 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'crowd-200': (scene) => crowdProgress(scene, 200),
 };
 
-export const slowReaders: Row = {
-  id: 'slow-readers',
-  title: 'slow readers',
-  async measure(context) {
-    const rows: RowResult[] = [];
-    for (const [name, scenario] of Object.entries(SCENARIOS)) {
-      context.say(name);
-      const results = await onSoleMaster(context, scenario);
-      rows.push(...results.map((result, at) => ({ id: `${this.id}-${name}-${at + 1}`, ...result })));
-    }
-    return { rows };
-  },
-};
+export const slowReaders = rowOf('slow-readers', 'slow readers', SCENARIOS);
+
+export const crowdProbes = rowOf('crowd-probes', 'probes in a crowd of slow readers', {
+  patient: (scene) => probesInCrowd(scene, 'that reconnect if they are cut off', false),
+  impatient: (scene) => probesInCrowd(scene, `that also reconnect every ${PROBING_S} s`, true),
+});
+
+function rowOf(id: string, title: string, scenarios: Readonly<Record<string, Scenario>>): Row {
+  return {
+    id,
+    title,
+    async measure(context) {
+      const rows: RowResult[] = [];
+      for (const [name, scenario] of Object.entries(scenarios)) {
+        context.say(name);
+        const results = await onSoleMaster(context, scenario);
+        rows.push(...results.map((result, at) => ({ id: `${id}-${name}-${at + 1}`, ...result })));
+      }
+      return { rows };
+    },
+  };
+}
 
 async function onSoleMaster(context: BenchContext, scenario: Scenario): ReturnType<Scenario> {
   const cluster = await context.newCluster(0, {}, { isCold: true });
@@ -151,6 +164,47 @@ async function crowdProgress(scene: Scene, count: number): ReturnType<Scenario> 
     },
     timeRow(`${title}: a new fast tail`, await fast),
   ];
+}
+
+/** Times probes and appends, each on a new connection, among slow reads and tails of large entries. */
+async function probesInCrowd(scene: Scene, habit: string, isImpatient: boolean): ReturnType<Scenario> {
+  await scene.appendLarge();
+  const crowd = [true, false].flatMap((isTail) =>
+    scene.open(PROBED_CROWD / 2, { bytesPerSecond: SLOWEST_BYTES_PER_SECOND, isTail }),
+  );
+  await pause(SETTLE_MS);
+  const startMs = performance.now();
+  let reconnected = 0;
+  const reconnectDue = (): void => {
+    const due = (crowd.length * (performance.now() - startMs)) / (PROBING_S * 1_000);
+    for (; reconnected < due; reconnected += 1) crowd[reconnected % crowd.length]?.reconnect();
+  };
+  const timer = isImpatient ? setInterval(reconnectDue, PROBE_PAUSE_MS) : undefined;
+  const [livez, append] = await Promise.all([
+    slowestOf(`${scene.node.url}/livez`),
+    slowestOf(`${scene.node.url}/messages`, '{"message":"probe"}'),
+  ]).finally(() => clearInterval(timer));
+  const title = `${PROBED_CROWD} readers at 50 kB/s ${habit}`;
+  const notes = [`${crowd.reduce((sum, { cuts }) => sum + cuts, 0)} responses were cut off`];
+  return [
+    { ...timeRow(`${title}: the slowest /livez`, livez, 1), notes },
+    timeRow(`${title}: the slowest append`, append, 1),
+  ];
+}
+
+/** Repeats a request for `PROBING_S`, and resolves with the seconds of the slowest. A body makes it a POST. */
+async function slowestOf(url: string, body?: string): Promise<number> {
+  const ask = async (): Promise<void> => {
+    const post = { method: 'POST', headers: { 'Content-Type': 'application/json' } };
+    const request = httpRequest(url, { agent: false, ...(body === undefined ? {} : post) }).end(body);
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    await once(response.resume(), 'end');
+    if ((response.statusCode ?? 0) >= 300) throw new Error(`${url} was answered ${response.statusCode}`);
+  };
+  let slowest = 0;
+  for (const endMs = performance.now() + PROBING_S * 1_000; performance.now() < endMs; await pause(PROBE_PAUSE_MS))
+    slowest = Math.max(slowest, await secondsOf(ask()));
+  return slowest;
 }
 
 /** Makes the read with which `update()` begins, until the node accepts it or the wait is given up. */
