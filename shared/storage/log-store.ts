@@ -325,6 +325,15 @@ export interface LogStore extends StreamLookups {
   readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes>;
 
   /**
+   * Reads `length` bytes of a record from `offset` on, into a buffer of their own. Resolves with null if
+   * `index` is beyond the end. Rejects like `read`.
+   *
+   * The bytes are not verified, because a record has only one checksum. The caller must have read the whole
+   * record before, must ask only for bytes within it, and must compare them with a checksum of its own.
+   */
+  readSlice(index: number, offset: number, length: number): Promise<Buffer | null>;
+
+  /**
    * Reads the same records as `read`, and returns their stored frames, so that a backup need not decode them.
    * The record `from` must be durable. Rejects like `read`.
    */

@@ -19,7 +19,7 @@ import { type LogBase, NO_BASE } from './disk/format/base';
 import { encodeGroup, FrameKind } from './disk/format/frame';
 import type { Found } from './disk/indexes/runs/postings';
 import { messageHashOf, textHashOf } from './disk/indexes/text-hash';
-import { joinEntries, withinLimits } from './disk/segments/reading/tail-cache';
+import { copyOfPart, joinEntries, withinLimits } from './disk/segments/reading/tail-cache';
 import {
   type EntryBytes,
   type FrameBytes,
@@ -271,6 +271,11 @@ export class MemoryLogStore implements LogStore {
 
   async readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes> {
     return joinEntries(await this.read(from, limits), separator);
+  }
+
+  async readSlice(index: number, offset: number, length: number): Promise<Buffer | null> {
+    const [record] = await this.readAt([index], 0);
+    return record === undefined ? null : copyOfPart(record, offset, length);
   }
 
   async readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {

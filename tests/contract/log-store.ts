@@ -193,6 +193,23 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       await expect(store.readEntries(1, NO_LIMITS, 0x0a)).rejects.toMatchObject({ code: 'closed' });
     });
 
+    test('a slice is a part of a record, and there is none beyond the end', async () => {
+      const large = Array.from({ length: 30_000 }, (_, at) => at).join();
+      const records = source.entries(6, (at) => ({ message: at % 3 === 1 ? `small ${at}` : large }));
+      await store.append(records);
+      for (const { index, bytes } of records) {
+        for (const offset of [0, 7, bytes.length - 20]) {
+          const length = Math.min(65_536, bytes.length - offset);
+          const slice = await store.readSlice(index, offset, length);
+          expect(slice?.toString()).toBe(Buffer.from(bytes).toString('utf8', offset, offset + length));
+        }
+      }
+      await store.truncateAfter(2);
+      expect(await store.readSlice(3, 0, 10)).toBeNull();
+      await store.close();
+      await expect(store.readSlice(1, 0, 10)).rejects.toMatchObject({ code: 'closed' });
+    });
+
     test('the frames are those of the records, and follow from their checksums', async () => {
       const records = [
         source.epochRecord(),

@@ -47,6 +47,7 @@ const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' 
   readAt: 'read',
   readEntriesAt: 'read',
   readEntries: 'read',
+  readSlice: 'read',
   readFrames: 'read',
   readSnapshot: 'read',
   checksumAt: 'read',

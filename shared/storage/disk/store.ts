@@ -387,6 +387,10 @@ export class DiskLogStore implements LogStore {
     return this.reads.readEntries(from, limits, separator);
   }
 
+  readSlice(index: number, offset: number, length: number): Promise<Buffer | null> {
+    return this.reads.readSlice(index, offset, length);
+  }
+
   readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
     return this.reads.readFrames(from, limits);
   }

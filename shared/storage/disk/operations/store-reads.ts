@@ -14,7 +14,7 @@ import { type Holes, REREADS_MAX } from '../repair/holes';
 import { RecordCache } from '../segments/reading/record-cache';
 import { DecodedRecords, JoinedRecords, type RecordSink } from '../segments/reading/record-sinks';
 import type { OnRecord } from '../segments/reading/scattered-reader';
-import { joinEntries, type TailCache } from '../segments/reading/tail-cache';
+import { copyOfPart, joinEntries, type TailCache } from '../segments/reading/tail-cache';
 import type { StoreParts } from '../store-parts';
 
 interface ReadParts extends StoreParts {
@@ -54,6 +54,17 @@ export class StoreReads {
       cached: (records) => joinEntries(records, separator),
       fromDisk: (first, within) => this.parts.log.readEntries(first, within, separator),
     });
+  }
+
+  readSlice(index: number, offset: number, length: number): Promise<Buffer | null> {
+    return this.readFrom(
+      index,
+      { to: index, maxBytes: 0, maxRecords: 1 },
+      {
+        cached: ([record]) => (record === undefined ? null : copyOfPart(record, offset, length)),
+        fromDisk: () => this.parts.log.readSlice(index, offset, length),
+      },
+    );
   }
 
   async readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {

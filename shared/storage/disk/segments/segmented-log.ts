@@ -235,6 +235,11 @@ export class SegmentedLog {
     return this.reader.readEntries(segment, rangeOf(segment, from, limits), separator);
   }
 
+  /** Reads a part of a durable record, without verifying it. */
+  async readSlice(index: number, offset: number, length: number): Promise<Buffer> {
+    return this.reader.readSlice(this.segmentOf(index), index, offset, length);
+  }
+
   /** Like `read`, but returns the frames as they are in the file. */
   async readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
     const segment = this.segmentOf(from);

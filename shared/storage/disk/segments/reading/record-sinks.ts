@@ -76,8 +76,8 @@ export class JoinedRecords extends RecordSink {
 
   get joined(): EntryBytes {
     const bytes = this.buffer.subarray(0, this.end);
-    // Large first records make the projected size too high. A reader's memory budget counts only the bytes in
-    // use, so a mostly empty buffer is replaced by an exact copy.
+    // Large first records make the projected size too high. A slow reader would hold the whole buffer,
+    // so a mostly empty buffer is replaced by an exact copy.
     const isOversized = this.buffer.length > Math.max(FIRST_BYTES, 2 * this.end);
     return { bytes: isOversized ? Buffer.from(bytes) : bytes, count: this.count };
   }

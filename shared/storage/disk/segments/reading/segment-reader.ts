@@ -1,5 +1,5 @@
 /**
- * Reads consecutive records from segment files, and verifies everything that it returns.
+ * Reads consecutive records from segment files, and verifies every whole record that it returns.
  *
  * A read begins at a *read point*: a known position between two frames, with the running CRC-32 of the log up
  * to there (format/read-points.ts). If possible it also ends at one, so that the next sequential read has no
@@ -10,7 +10,7 @@
  * read point, and the file is searched for a nearer one first.
  */
 import { decodeRecord, type LogRecord } from '#protocol/record';
-import { type Frame, FrameKind } from '#storage/disk/format/frame';
+import { FRAME_HEADER_BYTES, type Frame, FrameKind } from '#storage/disk/format/frame';
 import { DamagedFrame, type ScanEnd, type ScanPosition, scanBuffer } from '#storage/disk/format/frame-scan';
 import { framesFrom, searchPoint } from '#storage/disk/format/frame-search';
 import { type PackedRecords, packRecords, separated } from '#storage/disk/format/packed-records';
@@ -107,6 +107,17 @@ export class SegmentReader {
     this.check(segment, end, from);
     const { index: lastIndex, running, offset } = end;
     return { bytes: buffer.subarray(start, offset - position.offset), lastIndex, runningBefore, running };
+  }
+
+  /** Reads a part of a record, without verifying it. The result is shorter if the file ends too early. */
+  async readSlice(segment: Segment, index: number, offset: number, length: number): Promise<Buffer> {
+    const { generation } = segment;
+    // A large frame usually begins at a read point. If this one does not, it gets one for its next slice.
+    const frame = await this.positionAfter(segment, index - 1);
+    if (segment.generation === generation) segment.addPoint(frame);
+    const buffer = Buffer.allocUnsafeSlow(length);
+    const start = frame.offset + FRAME_HEADER_BYTES + offset;
+    return buffer.subarray(0, await this.files.withSegment(segment, (file) => file.read(buffer, start)));
   }
 
   /** Returns the position after the record `index`, which must be in the segment. */

@@ -124,6 +124,11 @@ export function joinEntries(records: readonly LogRecord[], separator: number): E
   return { bytes: joined, count: entries.length };
 }
 
+/** Copies a part of the record's bytes. A view would keep the whole record in memory after its eviction. */
+export function copyOfPart({ bytes }: LogRecord, offset: number, length: number): Buffer {
+  return Buffer.from(bytes.subarray(offset, offset + length));
+}
+
 function costOf(record: LogRecord): number {
   return record.bytes.length + RECORD_OVERHEAD_BYTES;
 }
