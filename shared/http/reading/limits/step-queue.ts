@@ -18,8 +18,10 @@ import { CHUNK_BYTES } from './chunks';
 const BUDGET_BYTES = 16 * CHUNK_BYTES;
 /** The minimum charge for a step, even if it reads nothing. It bounds the number of steps in one turn. */
 const STEP_BYTES_MIN = 8 * 1024;
-/** The longest time for which a refill is postponed while readers keep connecting. See `refillSoon`. */
-const REFILL_DELAY_MS_MAX = 20;
+/** The time for which a refill is postponed at first while readers keep connecting. See `refillSoon`. */
+const REFILL_DELAY_MS_MIN = 20;
+/** The delay doubles up to this value, for as long as it does not suffice to accept all connections. */
+const REFILL_DELAY_MS_MAX = 320;
 /** While steps wait, the progress of the running ones is checked this often. */
 const CHECK_MS = 10;
 /**
@@ -79,6 +81,7 @@ export class StepQueue {
    */
   private endedCount = 0;
   private arrivalsSeen = 0;
+  private refillDelayMs = REFILL_DELAY_MS_MIN;
   private isRefillDue = false;
   private isCheckDue = false;
 
@@ -158,7 +161,7 @@ export class StepQueue {
     if (!this.hasWaiters) return;
     if (this.spentBytes > 0 && !this.isRefillDue) {
       this.isRefillDue = true;
-      this.refillSoon(performance.now() + REFILL_DELAY_MS_MAX);
+      this.refillSoon(performance.now() + this.refillDelayMs);
     }
     if (!this.isCheckDue) this.checkProgressSoon(0);
   }
@@ -173,6 +176,7 @@ export class StepQueue {
       const hasArrivals = this.arrivals.count !== this.arrivalsSeen;
       this.arrivalsSeen = this.arrivals.count;
       if (hasArrivals && performance.now() < deadlineMs) return this.refillSoon(deadlineMs);
+      this.refillDelayMs = hasArrivals ? Math.min(2 * this.refillDelayMs, REFILL_DELAY_MS_MAX) : REFILL_DELAY_MS_MIN;
       this.isRefillDue = false;
       this.spentBytes = 0;
       this.startWaiters();

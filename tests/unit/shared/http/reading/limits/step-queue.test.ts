@@ -112,6 +112,22 @@ test('readers that never stop arriving delay the steps only briefly', () => {
   expect(started.size).toBe(16);
 });
 
+test('the steps wait longer each time that connecting readers are left over, up to a limit', () => {
+  askMany(200);
+  jest.spyOn(performance, 'now').mockImplementation(() => arrivals.count);
+  const refills = [];
+  const arrive = () => {
+    if (started.size > 0) refills.push(arrivals.count);
+    endAll(MIB / 4);
+    arrivals.count += 1;
+    if (refills.length < 8) setImmediate(arrive);
+  };
+  arrive();
+  pass(2_000);
+  const delays = refills.slice(1).map((at, before) => Math.round((at - refills[before]) / 20) * 20);
+  expect(delays).toEqual([20, 40, 80, 160, 320, 320, 320]);
+});
+
 describe('steps that do not end', () => {
   test('are written off when nothing makes progress', () => {
     askMany(40);
