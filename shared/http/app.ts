@@ -38,7 +38,8 @@ import { PROBLEM_EVENT, PROBLEM_KINDS, type Problem, problemOf, sendProblem } fr
 import { isQueryReader, refuseQueries } from './query';
 import { sendRefusal } from './refusal';
 import { ResponseHeaders } from './response-headers';
-import { type CutOffCause, cutOffStalled, READER_CUT_OFF } from './stalled-reader';
+import { writeSlices } from './sliced-response';
+import { cutOffStalled, READER_CUT_OFF } from './stalled-reader';
 import { textResponseOf, writeText } from './text-response';
 import { unreadHeaders } from './unread-headers';
 
@@ -106,7 +107,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
     // document and which no client retries.
     if (ctx?.body instanceof Readable) ctx.res.destroy();
   });
-  app.on(READER_CUT_OFF, (ctx: Context, cause: CutOffCause) => logCutOff(logger, ctx, cause));
+  app.on(READER_CUT_OFF, (ctx: Context) => logCutOff(logger, ctx));
   const refusals = http?.grants && new RefusalLog(logger, GrantGuard.of(http.grants));
   if (refusals) app.on(PROBLEM_EVENT, (ctx: Context, problem: Problem) => refusals.record(ctx, problem));
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
@@ -237,8 +238,8 @@ function nameRoute(ctx: Context, route: string): void {
 }
 
 /**
- * Writes a text response, or else sets the headers for the body that Koa is about to write. Does nothing if
- * the handler has already sent the headers, as a tail does.
+ * Writes a text response or a sliced one, or else sets the headers for the body that Koa is about to write.
+ * Does nothing if the handler has already sent the headers, as a tail does.
  */
 function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): void {
   if (ctx.headerSent) return;
@@ -249,11 +250,12 @@ function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): voi
   else writeText(ctx, text, requestIdOf(ctx), ctx.state.commonHeaders as readonly string[]);
   // A text response needs no stall timer if none of its bytes are still buffered.
   if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
+  writeSlices(ctx);
 }
 
-function logCutOff(logger: Logger, ctx: Context, cause: CutOffCause): void {
+function logCutOff(logger: Logger, ctx: Context): void {
   const { remoteAddress: address, remotePort: port } = ctx.req.socket;
-  logEvent(logger, 'warn', 'http.reader-cut-off', { cause, address, port, ...logFieldsOf(ctx) });
+  logEvent(logger, 'warn', 'http.reader-cut-off', { cause: 'stalled', address, port, ...logFieldsOf(ctx) });
 }
 
 /** Returns the fields that identify a request in a log line. */

@@ -2,14 +2,8 @@
 import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
 
-/** The app's event for a reader that is about to be disconnected. It has the context and a `CutOffCause`. */
+/** The app's event for a reader that is about to be disconnected. It has the context. */
 export const READER_CUT_OFF = 'reader-cut-off';
-
-/**
- * - `stalled`: the client has stopped reading.
- * - `memory`: another reader has taken its place (reading/limits/held-bytes.ts).
- */
-export type CutOffCause = 'stalled' | 'memory';
 
 /**
  * A reader that cannot resume gets this multiple of `stalledMs`. The kernel reports progress only after a
@@ -20,10 +14,6 @@ const UNRESUMABLE_FACTOR = 6;
 /** The TCP handle below a TLS socket. Node.js does not document it. */
 interface TlsInternals {
   readonly _handle?: { readonly _parent?: { readonly bytesWritten: number; readonly writeQueueSize: number } };
-}
-
-export function reportCutOff(ctx: Context, cause: CutOffCause): void {
-  ctx.app.emit(READER_CUT_OFF, ctx, cause);
 }
 
 /** Makes `cutOffStalled` wait longer for this response, whose client would have to begin again. */
@@ -47,7 +37,7 @@ export function cutOffStalled(ctx: Context, stalledMs: number, cutOff = (): void
       return void response.setTimeout(ms);
     }
     response.setTimeout(0);
-    reportCutOff(ctx, 'stalled');
+    ctx.app.emit(READER_CUT_OFF, ctx);
     cutOff();
   });
   // Node sets the timeout on the socket, but it must end with this response. The next request on the same

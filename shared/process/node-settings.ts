@@ -76,8 +76,6 @@ export interface ClientLimits {
    * reads that are being sent, and each kind of request that waits for something other than its own append.
    */
   readonly readersMax: number;
-  /** The size of the safe pool for large chunks that readers have not received yet. Tails have their own. */
-  readonly readBytesMax: number;
   /** The longest time that a request may wait for a seq to appear, or for a stored entry to be replicated. */
   readonly waitMsMax: number;
   /** A client is disconnected if it reads none of its response, or sends none of its body, for this long. */
@@ -93,7 +91,6 @@ export interface ClientLimits {
 /** The default limits, which settings can override. */
 export const CLIENT_LIMITS: ClientLimits = Object.freeze({
   readersMax: 1_000,
-  readBytesMax: 64 * 2 ** 20,
   waitMsMax: 3_600_000,
   stalledMs: 10_000,
   seqGraceMs: missedHeartbeatsMs({ heartbeatIntervalMs: HEARTBEAT_MS }),
@@ -216,12 +213,6 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
     CORS_ORIGINS: originsField(),
     ...certificateFields(),
     MAX_READERS: wholeNumberField({ min: 1, max: 1_000_000, fallback: CLIENT_LIMITS.readersMax }),
-    MAX_READ_BYTES: wholeNumberField({
-      unit: 'bytes',
-      min: 2 ** 20,
-      max: Number.MAX_SAFE_INTEGER,
-      fallback: CLIENT_LIMITS.readBytesMax,
-    }),
     MAX_WAIT_MS: wholeNumberField({ unit: 'ms', min: 1, max: DURATION_MS_MAX, fallback: CLIENT_LIMITS.waitMsMax }),
     STALLED_AFTER_MS: wholeNumberField({
       unit: 'ms',
@@ -325,7 +316,6 @@ export function nodeSettings(
       forwardsToMaster: values.FORWARD_TO_MASTER,
       limits: Object.freeze({
         readersMax: values.MAX_READERS,
-        readBytesMax: values.MAX_READ_BYTES,
         waitMsMax: values.MAX_WAIT_MS,
         stalledMs: values.STALLED_AFTER_MS,
         seqGraceMs: missedHeartbeatsMs({ heartbeatIntervalMs: values.HEARTBEAT_INTERVAL_MS }),

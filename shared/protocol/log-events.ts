@@ -57,8 +57,7 @@ export const LOG_EVENTS = {
   'http.connections-refused':
     'connections are refused: the process has no more file descriptors for clients (ulimit -n)',
   'http.listening': 'listening',
-  'http.reader-cut-off':
-    'slow reader cut off: it took nothing for STALLED_AFTER_MS, or another reader needed its memory',
+  'http.reader-cut-off': 'slow reader cut off: it took nothing for STALLED_AFTER_MS',
   'http.request-done': 'request done',
   'http.request-failed': 'request failed',
   'http.request-refused': 'refused a request that its grant forbids, or because of overload',

@@ -3,13 +3,15 @@ import { createHash } from 'node:crypto';
 import type { Context } from 'koa';
 import { isRestricted, permitEntry } from '../grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '../problem';
+import { respondInSlices } from '../sliced-response';
 import { JSON_CONTENT_TYPE } from '../text-response';
 import { setPosition, setStaleness } from './headers';
 import { pinHistory } from './history-check';
-import { Charge } from './limits/held-bytes';
+import { SLICE_BYTES } from './limits/chunks';
 import { entryAt, type LogReader, type ReaderPosition } from './log-reader';
 import { trimmed } from './page';
 import { parseLogQuery } from './query';
+import { EntryBody } from './sending/entry-body';
 import { checkLog, type Reading } from './shown';
 
 export async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<void> {
@@ -21,19 +23,22 @@ export async function sendEntry(ctx: Context, reading: Reading, seq: number): Pr
     setStaleness(ctx, reader);
     return { isIntact: pinHistory(reader, seq), position: reader.position(), entry: await entryAt(reader, seq) };
   };
-  // `step` makes the read wait its turn among the other readers, and `hold` accounts for the entry's memory.
-  const { isIntact, position, entry } = await read.hold(
-    () => read.step(work, (found) => found.entry?.length ?? 0),
-    (found) => new Charge(found.entry?.length ?? 0),
-  );
+  await read.untilTaken();
+  // `step` makes the read wait its turn among the other readers.
+  const { isIntact, position, entry } = await read.step(work, (found) => found.entry?.length ?? 0);
   if (!isIntact()) return sendEntry(ctx, reading, seq);
   setPosition(ctx, position);
   if (entry === undefined) throw noSuchEntry(seq, reader.position());
   permitEntry(ctx, entry);
   ctx.status = 200;
   ctx.set({ ETag: etagOf(entry), 'Cache-Control': 'no-cache', 'Content-Type': JSON_CONTENT_TYPE });
+  const bytes = Buffer.from(entry.buffer, entry.byteOffset, entry.byteLength);
   if (ctx.fresh) ctx.status = 304;
-  else ctx.body = Buffer.from(entry.buffer, entry.byteOffset, entry.byteLength);
+  else if (bytes.length <= SLICE_BYTES) ctx.body = bytes;
+  else {
+    ctx.length = bytes.length;
+    respondInSlices(ctx, new EntryBody(seq, bytes, { reader, read, mayContinue: isIntact }));
+  }
 }
 
 /**

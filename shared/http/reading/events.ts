@@ -4,25 +4,23 @@
  * reconnects.
  */
 import { isBookkeeping, trimmedRange } from '#protocol/bookkeeping';
-import { ownBytes } from '#protocol/own-bytes';
 import type { LogRecord } from '#protocol/record';
 import { type ReignRun, type ResetReason, reignRunAt, tokenAt, tokenRest, tokenText } from '#protocol/resume-token';
-import { escapeLineBreaks } from '../line-breaks';
 import { type Problem, problemBody } from '../problem';
 import type { Progress } from './filters/progress';
 import type { Slice, SliceEntry } from './filters/slices';
 import { CHUNK_BYTES } from './limits/chunks';
 import type { LogReader, ReaderPosition } from './log-reader';
-import { type EntryScan, joinLines, readScan } from './scan';
+import { type EntryScan, readScan, seqsFrom, seqsIn } from './scan';
+import type { EntryText } from './sending/entry-text';
 import type { Staleness } from './staleness';
 
 /** An empty comment line, which keeps a silent connection open (HTML standard, server-sent events). */
 export const COMMENT = ':\n\n';
 const LINE_FEED = 0x0a;
 
-/** Entries that are formatted as events, ready to be written to a response. */
-export interface EventChunk {
-  readonly bytes: Buffer;
+/** Entries that are formatted as events. */
+export interface EventChunk extends EntryText {
   /** Number of entries in `bytes`. */
   readonly count: number;
   /** The seq of the last entry in `bytes`, or 0 if there is none. */
@@ -32,9 +30,11 @@ export interface EventChunk {
    * nothing, so that the scan ends at `last`.
    */
   readonly scanned?: Progress;
+  /** The value that `scanned.input` had at each entry, for a tail that sends only the first ones. */
+  readonly inputs?: readonly number[];
 }
 
-export const NOTHING: EventChunk = { bytes: Buffer.alloc(0), count: 0, last: 0 };
+export const NOTHING: EventChunk = interleaved([], { bytes: 0, copy: () => 0 }, () => 0);
 
 /**
  * Reads about `maxBytes` of the entries with the seqs `from` to `to`, and formats them as events. The chunk
@@ -58,7 +58,13 @@ export async function readEvents(
     for (; next < end; next += 1) prefixes.push(`id: ${next}${afterSeq}`);
   }
   const lines = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return { bytes: interleaved(prefixes, lines), count, last: count === 0 ? 0 : from + count - 1 };
+  let start = 0;
+  const copyLine = (_: number, events: Buffer, offset: number): number => {
+    const copied = lines.copy(events, offset, start, lines.indexOf(LINE_FEED, start));
+    start += copied + 1;
+    return copied;
+  };
+  return interleaved(prefixes, { bytes: lines.length - count, copy: copyLine }, seqsFrom(from));
 }
 
 /** Reads the first entries of an ascending scan of one stream as events. The rules of `readEvents` apply. */
@@ -76,18 +82,21 @@ export function matchingEvents(
   { isMatch, limit }: { readonly isMatch: (line: SliceEntry) => boolean; readonly limit: number },
 ): EventChunk {
   const records = [];
+  const inputs = [];
   const scanned = { seq: 0, input: 0 };
   for (const line of entries) {
     const { fields, start, end } = line;
     scanned.seq = fields.seq;
     // A consumer stores no new position for bookkeeping alone, so `input` counts only the other entries.
     if (!isBookkeeping(fields)) scanned.input = fields.seq;
-    if (isMatch(line)) records.push({ seq: fields.seq, bytes: bytes.subarray(start, end) });
+    if (!isMatch(line)) continue;
+    records.push({ seq: fields.seq, bytes: bytes.subarray(start, end) });
+    inputs.push(scanned.input);
     if (records.length === limit) break;
   }
   if (records.length === 0) return { ...NOTHING, scanned };
   const events = eventsOf(reader, records);
-  return events === NOTHING ? NOTHING : { ...events, scanned };
+  return events === NOTHING ? NOTHING : { ...events, scanned, inputs };
 }
 
 /** Formats the records as events. Returns `NOTHING` if the log no longer has one of their seqs. */
@@ -104,29 +113,41 @@ function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | '
     }
     prefixes.push(`id: ${seq}${afterSeq}\ndata: `);
   }
-  const bytes = interleaved(prefixes, joinLines(records, LINE_FEED));
-  return { bytes, count: records.length, last: records.at(-1)?.seq ?? 0 };
+  const copy = (at: number, events: Buffer, offset: number): number => {
+    const { bytes } = records[at] as LogRecord;
+    events.set(bytes, offset);
+    return bytes.length;
+  };
+  const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
+  return interleaved(prefixes, { bytes, copy }, seqsIn(records.map(({ seq }) => seq)));
 }
 
-/**
- * Builds one event from each prefix (`id: …\ndata: `) and the next line of `lines`, and ends it with an empty
- * line.
- */
-function interleaved(prefixes: readonly string[], lines: Buffer): Buffer {
-  const size = prefixes.reduce((sum, { length }) => sum + length + 1, lines.length);
+/** The JSON of the entries that are to be formatted. */
+interface EntrySource {
+  /** The size of all entries together. */
+  readonly bytes: number;
+  /** Copies the entry with this number to `offset`, and returns its size. It is called for each in turn. */
+  readonly copy: (at: number, events: Buffer, offset: number) => number;
+}
+
+/** Builds one event from each prefix (`id: …\ndata: `) and its entry, and ends it with an empty line. */
+function interleaved(prefixes: readonly string[], entries: EntrySource, seqAt: EntryText['seqAt']): EventChunk {
+  const size = prefixes.reduce((sum, { length }) => sum + length + 2, entries.bytes);
   const events = Buffer.allocUnsafe(size);
+  const starts: number[] = [];
+  const ends: number[] = [];
   let end = 0;
-  let start = 0;
   for (const prefix of prefixes) {
-    const lineEnd = lines.indexOf(LINE_FEED, start) + 1;
     end += events.write(prefix, end, 'latin1');
-    end += lines.copy(events, end, start, lineEnd);
+    starts.push(end);
+    end += entries.copy(ends.length, events, end);
     events[end++] = LINE_FEED;
-    start = lineEnd;
+    events[end++] = LINE_FEED;
+    ends.push(end);
   }
-  // Hundreds of small chunks can wait in the response to a reader that has stalled.
-  const { buffer, byteOffset, length } = ownBytes(escapeLineBreaks(events));
-  return Buffer.from(buffer, byteOffset, length);
+  const count = prefixes.length;
+  const last = count === 0 ? 0 : seqAt(count - 1);
+  return { bytes: events, starts, ends, trailerBytes: 2, escapes: true, seqAt, count, last };
 }
 
 /** An instruction to the client to drop its entries from the seq `from` on. The tail continues at `from`. */

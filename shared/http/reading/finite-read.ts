@@ -4,14 +4,14 @@
  *
  * The entries are counted before the response begins, and all come from one history of the log. If a
  * truncation or a trim interferes before the headers are sent, the read starts again. After that point, the
- * response is aborted (stream.ts).
+ * response is aborted (sending/scans-body.ts).
  */
-import type { Readable } from 'node:stream';
 import type { Context } from 'koa';
 import { type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
 import type { Page, ReadWindow } from '#protocol/stream-lookup';
 import { isRestricted, permitEntry } from '../grants/permit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
+import { respondInSlices } from '../sliced-response';
 import { respondWithText } from '../text-response';
 import { namesNoConsistency } from './confirmation';
 import { type EntryFilter, filterOf } from './filters/filter';
@@ -27,7 +27,7 @@ import type { ReadingQuery } from './query';
 import type { EntryScan } from './scan';
 import { staleNode } from './staleness';
 import { checkedStart, pastBookkeeping, type ReadRequest, withVersionStart } from './start';
-import { type EntryFormat, entriesBody } from './stream';
+import { type EntryFormat, entriesBody, type LongBody } from './stream';
 
 /**
  * A filtered read gives up with 410 after this many attempts, because trims can overtake a long scan every
@@ -192,7 +192,7 @@ async function bodyOf(
   format: EntryFormat,
   read: Read,
   reader: LogReader,
-): Promise<Buffer | Readable | null> {
+): Promise<Buffer | LongBody | null> {
   const body = await entriesBody(reader, scan, format, read);
   const areEntriesGone = body === format.empty && scan.limit > 0;
   return areEntriesGone ? null : body;
@@ -228,11 +228,11 @@ function newestSeen({ count, to, next }: Page, { query, filter, position, window
   return streamHead === null ? null : Math.min(streamHead.seq, position.commit);
 }
 
-function sendBody(ctx: Context, headers: readonly string[], body: Buffer | Readable): void {
+function sendBody(ctx: Context, headers: readonly string[], body: Buffer | LongBody): void {
   if (Buffer.isBuffer(body)) return respondWithText(ctx, { status: 200, headers, text: body });
   setHeaders(ctx, headers);
-  ctx.status = 200;
-  ctx.body = body;
+  if (body.length !== null) ctx.length = body.length;
+  respondInSlices(ctx, body.slices);
 }
 
 /**

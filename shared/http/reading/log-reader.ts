@@ -109,6 +109,12 @@ export interface LogReader {
   readJoinedAt(seqs: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes>;
 
   /**
+   * Reads a part of an entry's JSON, which is not verified. See `LogStore.readSlice`. Resolves with null if
+   * the entry is not visible. Rejects with a `StorageError`.
+   */
+  readSlice(seq: number, offset: number, length: number): Promise<Buffer | null>;
+
+  /**
    * The stream index. Its lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces
    * the log.
    */

@@ -46,8 +46,6 @@ export async function sendEntries(ctx: Context, reading: Reading, attempt = 1): 
   const isSent =
     format === 'events' ? sendTail(ctx, request, reading) : await sendFinite(ctx, request, format, reading);
   if (isSent) return;
-  // The new attempt may wait for a majority or for a seq, and must not hold the dropped chunk's place meanwhile.
-  reading.reads.of(ctx).release();
   return sendEntries(ctx, reading, attempt + 1);
 }
 

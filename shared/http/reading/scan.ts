@@ -23,10 +23,11 @@ export interface EntryScan extends StreamRange {
   readonly select?: (rest: EntryScan) => Promise<readonly number[]>;
 }
 
-/** The first entries of a scan, and the scan of the remaining entries. */
+/** The first entries of a scan. */
 export interface Chunk {
   readonly bytes: Uint8Array;
-  readonly rest: EntryScan;
+  /** Returns the seq of the entry with this number, which counts from 0. */
+  readonly seqAt: (at: number) => number;
 }
 
 interface ChunkOptions extends Pick<ReadRange, 'maxBytes' | 'allocate'> {
@@ -43,13 +44,25 @@ export async function readChunk(reader: LogReader, scan: EntryScan, options: Chu
   const { maxBytes, separator, selected, allocate } = options;
   const { stream, from, to, order } = scan;
   if (stream === null && order === 'asc' && selected === undefined) {
-    const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator, allocate });
-    return { bytes, rest: scanAfter(scan, { count, last: from + count - 1 }) };
+    const { bytes } = await reader.readJoined({ from, to, maxBytes, separator, allocate });
+    return { bytes, seqAt: seqsFrom(from) };
   }
   const seqs = selected ?? (await seqsOf(reader, scan));
-  const { bytes, count } = await reader.readJoinedAt(seqs, maxBytes, separator);
-  const last = seqs[count - 1];
-  return { bytes, rest: last === undefined ? scan : scanAfter(scan, { count, last }) };
+  const { bytes } = await reader.readJoinedAt(seqs, maxBytes, separator);
+  return { bytes, seqAt: seqsIn(seqs) };
+}
+
+/**
+ * Returns the `seqAt` of consecutive entries. A closure in the caller would keep that function's other
+ * variables in memory, such as the bytes that it has read.
+ */
+export function seqsFrom(from: number): Chunk['seqAt'] {
+  return (at) => from + at;
+}
+
+/** Returns the `seqAt` of these entries. See `seqsFrom`. */
+export function seqsIn(seqs: readonly number[]): Chunk['seqAt'] {
+  return (at) => seqs[at] as number;
 }
 
 /** Returns the rest of a scan after `count` entries, of which the last has the seq `last`. */
@@ -80,16 +93,4 @@ async function seqsOf(reader: LogReader, scan: EntryScan): Promise<readonly numb
 /** Returns the number of entries to look up for one chunk. */
 export function lookupsOf({ from, to, limit }: EntryScan): number {
   return Math.min(limit, to - from + 1, LOOKUPS_MAX);
-}
-
-/** Copies the records' lines into one buffer, each followed by the byte `separator`. */
-export function joinLines(records: readonly Pick<LogRecord, 'bytes'>[], separator: number): Buffer {
-  const joined = Buffer.allocUnsafe(records.reduce((size, { bytes }) => size + bytes.length + 1, 0));
-  let end = 0;
-  for (const { bytes } of records) {
-    joined.set(bytes, end);
-    end += bytes.length;
-    joined[end++] = separator;
-  }
-  return joined;
 }

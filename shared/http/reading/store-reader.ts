@@ -88,6 +88,14 @@ export class StoreReader implements LogReader {
     return this.awaitRead(this.store.readEntriesAt(this.indexesOf(seqs), maxBytes, separator), NO_ENTRIES);
   }
 
+  async readSlice(seq: number, offset: number, length: number): Promise<Buffer | null> {
+    const [index] = this.indexesOf([seq]);
+    if (index === undefined) return null;
+    const bytes = await this.awaitRead(this.store.readSlice(index, offset, length), null);
+    const { first, head } = this.currentPosition();
+    return seq < first || seq > head ? null : bytes;
+  }
+
   /**
    * Returns the record indexes of the seqs, or an empty list if any seq is above the head or not in the
    * outline.

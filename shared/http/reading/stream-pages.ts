@@ -13,16 +13,20 @@ import { StorageError } from '#storage/log-store';
 import { permitRead } from '../grants/permit';
 import { invalidRequest, ProblemError } from '../problem';
 import { parseQuery, queryIn } from '../query';
+import { respondInSlices } from '../sliced-response';
 import { JSON_CONTENT_TYPE, respondWithText } from '../text-response';
-import { positionHeaders } from './headers';
+import { positionHeaders, setHeaders } from './headers';
 import { pinHistory } from './history-check';
-import { SMALL_CHUNK_BYTES } from './limits/chunks';
-import { Charge } from './limits/held-bytes';
+import { SLICE_BYTES } from './limits/chunks';
 import type { ListParts } from './lists/routes';
 import { isOvertaken, type LogReader, type ReaderPosition } from './log-reader';
 import { trimmed } from './page';
 import { EVERYTHING, STREAM_PAGES_QUERY, type StreamStart } from './query';
+import { type EntryScan, seqsIn } from './scan';
+import type { EntryText } from './sending/entry-text';
+import { type BodyPart, framed, LINE_FEED, ScansBody } from './sending/scans-body';
 import { staleNode } from './staleness';
+import { JSON_ARRAY } from './stream';
 
 /**
  * The maximum number of entries in a response, divided equally among its streams. They take about 20 ms to
@@ -30,7 +34,7 @@ import { staleNode } from './staleness';
  */
 const ENTRIES_MAX = 8_192;
 /**
- * The size of a response as a multiple of `Read.chunkBytes`: 2 MiB, unless the node is short of memory. It is
+ * The size of a response as a multiple of `Read.chunkBytes`: 2 MiB, unless many readers are slow. It is
  * divided equally among the streams, so each of 32 streams has room for 200 small events.
  */
 const CHUNKS_MAX = 8;
@@ -39,8 +43,7 @@ const STRAGGLER_MS = 100;
 
 const AT_IS_FIXED = { path: 'at', message: 'cannot be combined with linearizable, or with a higher minSeq' };
 
-const COMMA = 0x2c;
-const NOTHING = new Uint8Array(0);
+const NO_ENTRIES: EntryScan = { stream: null, from: 1, to: 0, limit: 0, order: 'asc' };
 
 interface PagesParts extends Pick<ListParts, 'reader' | 'reads' | 'shown'> {
   readonly role?: 'master' | 'secondary';
@@ -50,9 +53,8 @@ interface Page {
   /** The stream's version at the commit, or null if the stream was not read. */
   readonly version: number | null;
   readonly token: string | null;
-  readonly count: number;
-  /** The entries, separated by commas. */
-  readonly bytes: Uint8Array;
+  /** The entries and the bracket that closes them, or null if the page has no entries. */
+  readonly text: EntryText | null;
   /** The bytes that were read for the page, even if they were too many to be sent. */
   readonly readBytes: number;
 }
@@ -65,7 +67,7 @@ interface Reading {
   readonly isOver: boolean;
 }
 
-const UNREAD: Page = { version: null, token: null, count: 0, bytes: NOTHING, readBytes: 0 };
+const UNREAD: Page = { version: null, token: null, text: null, readBytes: 0 };
 
 export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<void> {
   const { reader, reads, shown, role } = parts;
@@ -87,16 +89,10 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   // could wait in that queue, and be dropped as a straggler although it is not slow.
   const work = async () => {
     const needsNewerCommit = at === null && isOvertaken(position, reader);
-    // A small response never waits for memory, and the client reads the rest in small chunks.
-    const bytesMax = read.isContended ? SMALL_CHUNK_BYTES : CHUNKS_MAX * read.chunkBytes;
-    return needsNewerCommit ? null : readPages(starts, position, { reader, bytesMax });
+    return needsNewerCommit ? null : readPages(starts, position, { reader, bytesMax: CHUNKS_MAX * read.chunkBytes });
   };
-  // `hold` charges the response to the node's memory limit for reads. If there is no place, it drops the pages
-  // and reads them again later.
-  const pages = await read.hold(
-    () => read.step(work, (each) => each?.readBytes ?? 0),
-    (each) => new Charge(each?.text.length ?? 0),
-  );
+  await read.untilTaken();
+  const pages = await read.step(work, (all) => all?.reduce((sum, { readBytes }) => sum + readBytes, 0) ?? 0);
   // A trim has passed the commit while the request waited in the queue. A new attempt takes a newer commit.
   if (pages === null) return sendStreamPages(ctx, parts);
   // If entries up to the commit were replaced during the read, the pages may mix two histories of the log.
@@ -105,24 +101,29 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
   const token = tokenAt(position.commit, position, reader.outline);
   if (token !== null) headers.push('Rlog-Position', tokenText(token));
   if (role !== undefined) headers.push('Rlog-Role', role);
-  respondWithText(ctx, { status: 200, headers, text: pages.text });
+  const body = partsOf(starts, pages);
+  const length = body.reduce((sum, { open, text }) => sum + Buffer.byteLength(open) + (text?.bytes.length ?? 0), 0);
+  if (length <= SLICE_BYTES) {
+    const pieces = body.flatMap(({ open, text }) => (text ? [Buffer.from(open), text.bytes] : [Buffer.from(open)]));
+    return respondWithText(ctx, { status: 200, headers, text: Buffer.concat(pieces) });
+  }
+  setHeaders(ctx, [...headers, 'Content-Length', String(length)]);
+  respondInSlices(ctx, new ScansBody(body, JSON_ARRAY, { reader, read, mayContinue: isIntact }));
 }
 
-/** Reads all pages. Returns the body of the response, and the number of bytes that were read for it. */
-async function readPages(
+function readPages(
   starts: readonly StreamStart[],
   position: ReaderPosition,
   { reader, bytesMax }: { readonly reader: LogReader; readonly bytesMax: number },
-): Promise<{ readonly text: Buffer; readonly readBytes: number }> {
+): Promise<readonly Page[]> {
   const share = {
     entries: Math.floor(ENTRIES_MAX / starts.length),
     bytes: Math.floor(bytesMax / starts.length),
   };
   const reading = { reader, share, isOver: false };
-  const pages = await withoutStragglers(starts.map((start) => pageOf(start, position, reading))).finally(() => {
+  return withoutStragglers(starts.map((start) => pageOf(start, position, reading))).finally(() => {
     reading.isOver = true;
   });
-  return { text: bodyOf(starts, pages), readBytes: pages.reduce((sum, { readBytes }) => sum + readBytes, 0) };
 }
 
 /** Reads the page of one stream. Returns `UNREAD` after a `StorageError`. */
@@ -139,15 +140,14 @@ async function pageOf(start: StreamStart, position: ReaderPosition, reading: Rea
     });
     if (reading.isOver) return UNREAD;
     const token = tokenAt(head.seq, position, reader.outline);
-    const { bytes, count } = await reader.readJoinedAt(seqs, share.bytes, COMMA);
+    const { bytes, count } = await reader.readJoinedAt(seqs, share.bytes, LINE_FEED);
     // A read includes the entry that exceeds the share, and that entry may have any size. An oversized page
     // is sent without entries.
-    const fits = bytes.length <= 2 * share.bytes;
+    const hasEntries = count > 0 && bytes.length <= 2 * share.bytes;
     return {
       version: head.version,
       token: token && tokenText(token),
-      count: fits ? count : 0,
-      bytes: fits ? bytes.subarray(0, -1) : NOTHING,
+      text: hasEntries ? framed(bytes, JSON_ARRAY, { seqAt: seqsIn(seqs), limit: count }) : null,
       readBytes: bytes.length,
     };
   } catch (error) {
@@ -171,13 +171,16 @@ async function withoutStragglers(reading: readonly Promise<Page>[]): Promise<rea
   return pages;
 }
 
-function bodyOf(starts: readonly StreamStart[], pages: readonly Page[]): Buffer {
-  const pieces = starts.flatMap(({ stream, fromVersion }, at) => {
-    const { version, token, count, bytes } = pages[at] as Page;
+function partsOf(starts: readonly StreamStart[], pages: readonly Page[]): BodyPart[] {
+  const parts = starts.map(({ stream, fromVersion }, at): BodyPart => {
+    const { version, token, text } = pages[at] as Page;
+    const count = text?.ends.length ?? 0;
     const mayHaveMore = version === null || fromVersion + count <= version;
     const next = mayHaveMore ? fromVersion + count : null;
     const members = JSON.stringify({ stream, version, token, next }).slice(0, -1);
-    return [Buffer.from(`${at === 0 ? '[' : ']},'}${members},"entries":[`), bytes];
+    const open = `${at === 0 ? '[' : '},'}${members},"entries":[`;
+    if (text === null) return { open: `${open}]`, scan: NO_ENTRIES, text };
+    return { open, scan: { stream, from: text.seqAt(0), to: text.seqAt(count - 1), limit: count, order: 'asc' }, text };
   });
-  return Buffer.concat([...pieces, Buffer.from(']}]')]);
+  return [...parts, { open: '}]', scan: NO_ENTRIES, text: null }];
 }

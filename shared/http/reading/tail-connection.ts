@@ -17,6 +17,10 @@
  *   `event: error` with a problem, and ends the response. A foreign or removed node also cuts off its tails,
  *   unless the client has asked for that node's log with `?log=`.
  *
+ * An entry that is larger than a slice is *split* (sending/entry-text.ts), and no event or comment can be
+ * sent until it is complete. If that entry is trimmed or truncated meanwhile, the response is broken. The
+ * client discards the incomplete event, and resumes after the previous one.
+ *
  * A truncation is noticed in the same turn of the event loop. Nothing that was read before it is written
  * afterwards, so the result of a read in progress is discarded. A busy or stalled tail sends one reset before
  * its next entry, however many truncations there were.
@@ -35,7 +39,9 @@ import { type EventChunk, errorEvent, type Reset } from './events';
 import type { EntryFilter } from './filters/filter';
 import { type Progress, ProgressReports } from './filters/progress';
 import type { Read } from './limits/reads';
+import type { LogReader } from './log-reader';
 import type { EntryScan } from './scan';
+import { type Remainder, type Sending, sendRemainder, sendText } from './sending/entry-text';
 
 /**
  * The time for which a client that was cut off can still receive the last event, before its socket is
@@ -82,6 +88,7 @@ export interface Wanted {
 
 /** The limits of a tail, and the functions of `EntryTails` through which it reads the log. */
 interface TailParts {
+  readonly reader: LogReader;
   readonly read: Read;
   /** The time for which a reset is delayed if the client has resumed with a plain seq. See `mayReset`. */
   readonly seqGraceMs: number;
@@ -104,6 +111,12 @@ interface TailParts {
   readonly progressText: (progress: Progress) => string;
 }
 
+interface SentChunk {
+  readonly remainder: Remainder | null;
+  /** Whether the tail has examined entries in order to omit some. */
+  readonly isFiltered: boolean;
+}
+
 export class Tail {
   /** The lowest seq that the next entry to send can have. */
   private next: number;
@@ -117,10 +130,15 @@ export class Tail {
   private pendingReset: ResetReason | null = null;
   /** The progress reports of a filtered tail. It is null without a filter. */
   private readonly progress: ProgressReports | null;
-  /** True while `send` runs, or while the tail waits for the response to drain. */
+  /** True while `send` runs. */
   private isBusy = false;
   private isOver = false;
-  private awaitsDrain = false;
+  /** Whether only a part of the entry before `next` has been sent. */
+  private isSplit = false;
+  /** The event of a cut-off that waits for the end of a split entry, or null if there is none. */
+  private lastEvent: string | null = null;
+  /** The number of truncations. A chunk is obsolete once it has changed. */
+  private truncations = 0;
   /** The timer for `seqGraceMs`. It is null until `mayReset` starts it, and `over` once it has fired. */
   private grace: NodeJS.Timeout | 'over' | null = null;
 
@@ -133,7 +151,6 @@ export class Tail {
     this.resume = query.resume;
     this.left = query.limit ?? Number.MAX_SAFE_INTEGER;
     this.progress = query.filter ? new ProgressReports(query.from - 1, () => this.wake()) : null;
-    response.on('drain', () => this.drained());
   }
 
   run(): void {
@@ -164,20 +181,23 @@ export class Tail {
    * removed entries. For a tail that is still resuming, `tryResume` overwrites the outcome.
    */
   recordTruncation({ before, head }: { readonly before: number; readonly head: number }): void {
+    this.truncations += 1;
     const hasPassedRemoved = this.next > head + 1;
     const startsBeyondOldHead = this.next > before + 1;
     if (!hasPassedRemoved || startsBeyondOldHead) return;
     this.next = head + 1;
     this.pendingReset ??= 'cut';
+    if (this.isSplit) this.response.destroy();
   }
 
   /**
    * Writes an SSE comment line, unless the tail is busy. A tail that waits for the disk thus stays silent, so
-   * that its client tries another node. The exception is a busy tail whose read waits for its turn or for
-   * memory (`isWaiting`). Without the comment, its client would reconnect, and lose its place in the queue.
+   * that its client tries another node. The exception is a busy tail whose read waits for its turn
+   * (`isWaiting`). Without the comment, its client would reconnect, and lose its place in the queue.
    */
   comment(text: string): void {
-    if ((!this.isBusy || this.parts.read.isWaiting) && !this.isOver) this.response.write(text);
+    const { isWaiting, outlet } = this.parts.read;
+    if ((!this.isBusy || isWaiting) && !this.isOver && !this.isSplit && !outlet.isBehind) outlet.write(text);
   }
 
   /**
@@ -187,7 +207,8 @@ export class Tail {
   cutOff(problem: Problem): void {
     if (this.isOver) return;
     this.close();
-    this.response.end(errorEvent(problem));
+    if (this.isSplit) this.lastEvent = errorEvent(problem);
+    else this.response.end(errorEvent(problem));
     const linger = setTimeout(() => this.response.destroy(), LINGER_MS).unref();
     onClose(this.response, () => clearTimeout(linger));
   }
@@ -198,18 +219,19 @@ export class Tail {
     if (this.grace !== null && this.grace !== 'over') clearTimeout(this.grace);
   }
 
-  /** Sends chunks until there is nothing left to send, or until the response's buffer is full. */
+  /** Sends chunks at the client's pace, until there is nothing left to send. */
   private async send(): Promise<void> {
-    while (!this.isOver && !this.response.writableNeedDrain) {
-      // The response's buffer is not full, so the last chunk stops counting against the memory limit.
-      this.parts.read.recordTaken();
+    const { read } = this.parts;
+    while (!this.isOver) {
+      if (read.outlet.isBehind) {
+        await read.untilTaken();
+        continue;
+      }
       const scan = this.nextScan();
       if (scan === null || !(await this.sendFrom(scan))) break;
     }
-    this.awaitsDrain = this.response.writableNeedDrain && !this.isOver;
-    this.isBusy = this.awaitsDrain;
-    if (this.awaitsDrain || this.isOver) return;
-    this.parts.read.release();
+    this.isBusy = false;
+    if (this.isOver) return;
     if (this.left === 0) {
       this.close();
       this.response.end();
@@ -231,38 +253,71 @@ export class Tail {
     return null;
   }
 
-  /**
-   * Sends the first chunk of the scan, and resolves with whether the tail should look for more. This is a
-   * separate method, because the loop in `send` would keep each chunk in memory while the read of the next
-   * one waits in the queue.
-   */
+  /** Sends the first entries of the scan, and resolves with whether the tail should look for more. */
   private async sendFrom(scan: EntryScan): Promise<boolean> {
     const { query, left, parts } = this;
+    const sent = await this.sendChunk(scan);
+    // If the entries were trimmed, the next round skips them. Otherwise the tail waits until it is woken.
+    if (sent === 'gone') return parts.isTrimmedFrom(this.next, query);
+    if (sent === 'obsolete') return true;
+    if (sent.remainder !== null) await this.completeEntry(sent.remainder);
+    const isScanOver = this.next > scan.to || this.left === 0;
+    if (!sent.isFiltered || isScanOver || this.isOver) return true;
+    // A report must not precede the reset that moves the client back.
+    if (this.pendingReset === null) this.sendProgress(this.progress?.whileScanning(this.next - 1));
+    return parts.pause(left - this.left).then(() => true);
+  }
+
+  /**
+   * Reads the first chunk of the scan, and sends as much of it as the client takes promptly. This is a
+   * separate method, because its caller would keep the chunk in memory while it waits.
+   */
+  private async sendChunk(scan: EntryScan): Promise<SentChunk | 'gone' | 'obsolete'> {
+    const { query, left, parts, truncations } = this;
+    const isCurrent = (): boolean => !this.isOver && truncations === this.truncations;
     const chunk = await parts.nextChunk(scan, { query, left, read: parts.read });
-    if (this.isOver || chunk === null) return true;
+    if (chunk === null || !isCurrent()) return 'obsolete';
+    const { scanned } = chunk;
     // `last` is the seq of the chunk's last entry. A tail that may omit entries (for a filter, `fromVersion`
     // or `early`) also gets `scanned.seq`, the last seq that was examined. A seq of 0 means that nothing was
     // read.
-    const areEntriesGone = (chunk.scanned?.seq ?? chunk.last) === 0;
-    // If the entries were trimmed, the next round skips them. Otherwise the tail waits until it is woken.
-    if (areEntriesGone) return parts.isTrimmedFrom(this.next, query);
-    this.sendChunk(chunk);
-    const isFiltered = chunk.scanned !== undefined;
-    const isScanOver = this.next > scan.to || this.left === 0;
-    if (!isFiltered || isScanOver) return true;
-    this.sendProgress(this.progress?.whileScanning(this.next - 1));
-    return parts.pause(chunk.count).then(() => true);
+    if ((scanned?.seq ?? chunk.last) === 0) return 'gone';
+    const onSlice = (count: number, isSplit: boolean): void => {
+      this.isSplit = isSplit;
+      this.left = left - count;
+      this.advance(chunk, count);
+    };
+    const isFiltered = scanned !== undefined;
+    if (chunk.count === 0) {
+      this.advance(chunk, 0);
+      return { remainder: null, isFiltered };
+    }
+    const { remainder } = await sendText(chunk, this.sendingWhile(isCurrent), { onSlice });
+    return { remainder, isFiltered };
   }
 
-  private sendChunk({ bytes, count, last, scanned }: EventChunk): void {
-    this.next = (scanned?.seq ?? last) + 1;
-    this.left -= count;
+  private async completeEntry(remainder: Remainder): Promise<void> {
+    await sendRemainder(
+      remainder,
+      this.sendingWhile(() => !this.response.destroyed),
+    );
+    this.isSplit = false;
+    if (this.lastEvent !== null) this.response.end(this.lastEvent);
+  }
+
+  private sendingWhile(mayContinue: () => boolean): Sending {
+    return { reader: this.parts.reader, read: this.parts.read, mayContinue };
+  }
+
+  /** Moves the tail's position past the first `count` entries of the chunk. */
+  private advance({ scanned, inputs, seqAt, count: total }: EventChunk, count: number): void {
+    const last = count === 0 ? 0 : seqAt(count - 1);
+    const reached = count === total && !this.isSplit ? scanned : undefined;
+    this.next = (reached?.seq ?? last) + 1;
     // `input` is the last scanned seq that is not bookkeeping. The progress reports pass it on, so that a
     // consumer knows whether it has a new position to store.
-    this.progress?.recordInput(scanned?.input ?? 0);
-    if (count === 0) return;
-    this.response.write(bytes);
-    this.progress?.recordEvent(last);
+    this.progress?.recordInput(reached?.input ?? inputs?.[count - 1] ?? 0);
+    if (count > 0) this.progress?.recordEvent(last);
   }
 
   /**
@@ -279,7 +334,7 @@ export class Tail {
   }
 
   private sendProgress(progress: Progress | null | undefined): void {
-    if (progress) this.response.write(this.parts.progressText(progress));
+    if (progress) this.parts.read.outlet.write(this.parts.progressText(progress));
   }
 
   /** Tries to decide where a resuming client continues. Returns false if the tail has to wait. */
@@ -321,18 +376,8 @@ export class Tail {
 
   private sendPendingReset(): void {
     if (this.pendingReset === null) return;
-    this.response.write(this.parts.resetText({ reason: this.pendingReset, from: this.next }));
+    this.parts.read.outlet.write(this.parts.resetText({ reason: this.pendingReset, from: this.next }));
     this.progress?.recordReset(this.next - 1);
     this.pendingReset = null;
-  }
-
-  /**
-   * Restarts `send` if it has stopped at a full buffer. The response can also drain while `send` is still
-   * running, and a second `send` would then repeat entries.
-   */
-  private drained(): void {
-    if (!this.awaitsDrain) return;
-    this.awaitsDrain = false;
-    if (!this.isOver) this.run();
   }
 }

@@ -32,7 +32,6 @@ import {
 import { ignoresTrim } from './filters/filter';
 import type { Progress } from './filters/progress';
 import { type Slice, type SliceEntry, Slices } from './filters/slices';
-import { Charge } from './limits/held-bytes';
 import type { Reads } from './limits/reads';
 import { type ForeignLog, type LogReader, windowOf } from './log-reader';
 import type { EntryScan } from './scan';
@@ -57,7 +56,7 @@ export interface EntryTailsOptions {
   readonly stopping: AbortSignal;
   /** Reads and paces the slices. The tails share it with the node's other scans. */
   readonly slices?: Slices;
-  /** The read queue and the memory budget that the tails share. */
+  /** The read queue that the tails share. */
   readonly reads: Reads;
   /** The interval of keep-alive comments. The default is `KEEP_ALIVE_MS`. */
   readonly keepAliveMs?: number;
@@ -71,10 +70,8 @@ export interface EntryTailsOptions {
   readonly readersMax?: number;
 }
 
-/** A chunk with its *charge*: its share of the memory budget, which is held until the clients take it. */
-interface ChargedChunk {
+interface ReadChunk {
   readonly chunk: EventChunk;
-  readonly charge: Charge;
   /** The bytes that were read for the chunk, including the entries that a filter has omitted. */
   readonly readBytes: number;
 }
@@ -82,7 +79,7 @@ interface ChargedChunk {
 /** All readers of a node that follow its log. */
 export class EntryTails {
   private readonly tails = new Set<Tail>();
-  private readonly chunks = new Map<string, Promise<ChargedChunk>>();
+  private readonly chunks = new Map<string, Promise<ReadChunk>>();
   private readonly recentSlices = new Map<string, Promise<Slice>>();
   private readonly slices: Slices;
   /** Wakes the tails of a stream when that stream is written. Tails of committed entries use `commit`. */
@@ -125,7 +122,7 @@ export class EntryTails {
     const from = stream === null && !query.filter ? Math.max(query.from, firstOf()) : query.from;
     const log = { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge };
     const read = this.options.reads.open(ctx);
-    const parts = { seqGraceMs, read, ...log, resetText, progressText };
+    const parts = { seqGraceMs, reader: this.options.reader, read, ...log, resetText, progressText };
     const tail = new Tail(response, { ...query, from }, parts);
     this.tails.add(tail);
     cutOffStalled(ctx, stalledMs, () => tail.cutOff(tooSlow(stalledMs)));
@@ -178,14 +175,9 @@ export class EntryTails {
     const { read } = wanted;
     // The log may be truncated while the step waits in the queue. The scan is then obsolete, and its result
     // must not get into the cache that the tails share.
-    const work = async (): Promise<ChargedChunk> =>
-      truncations === this.truncations ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
-    // `step` waits for a turn in the node's read queue. `hold` charges the chunk to the memory budget. If the
-    // chunk does not fit, `hold` waits for a place and runs the step again.
-    const { chunk } = await read.hold(
-      () => read.step(work, ({ readBytes }) => readBytes),
-      ({ charge }) => charge,
-    );
+    const work = async (): Promise<ReadChunk> =>
+      truncations === this.truncations ? this.eventsOf(scan, wanted) : { chunk: NOTHING, readBytes: 0 };
+    const { chunk } = await read.step(work, ({ readBytes }) => readBytes);
     return truncations === this.truncations ? chunk : null;
   };
 
@@ -193,20 +185,20 @@ export class EntryTails {
    * Reads the first events of a scan. Tails that ask for the same scan share the chunk or, if they omit
    * entries, the slice.
    */
-  private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ChargedChunk> {
+  private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ReadChunk> {
     const { filter = null, fromVersion = null } = query;
     // A start time (`fromTime`) is searched only among the committed entries. The entries that were
     // uncommitted then, below the seq `early.below`, may still be too early, so their times are checked here.
     const early = query.early && scan.from < query.early.below ? query.early : null;
     if (filter === null && fromVersion === null && early === null)
       return this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) }, read.chunkBytes);
-    const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan));
+    const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan, { maxBytes: read.chunkBytes }));
     const isMatch = (line: SliceEntry): boolean =>
       (line.fields.version ?? 0) >= (fromVersion ?? 0) &&
       (early === null || line.fields.seq >= early.below || timeOf(line, slice) >= early.ms) &&
       (filter === null || filter.matches(line, slice.bytes));
     const chunk = matchingEvents(this.options.reader, slice, { isMatch, limit: left });
-    return chargedChunk(chunk, slice.bytes.length);
+    return { chunk, readBytes: slice.bytes.length };
   }
 
   /** Decides whether a client that resumes at `point` continues, waits or is reset. */
@@ -220,7 +212,7 @@ export class EntryTails {
 
   private readonly resetText = (reset: Reset): string => resetEvent(reset, this.options.reader);
 
-  private chunkOf(scan: EntryScan, maxBytes: number): Promise<ChargedChunk> {
+  private chunkOf(scan: EntryScan, maxBytes: number): Promise<ReadChunk> {
     const { reader } = this.options;
     const { stream, from, limit } = scan;
     return shared(this.chunks, scan, async () => {
@@ -228,7 +220,7 @@ export class EntryTails {
       const chunk = await (stream === null
         ? readEvents(reader, from, to, maxBytes)
         : readStreamEvents(reader, scan, maxBytes));
-      return chargedChunk(chunk, chunk.bytes.length);
+      return { chunk, readBytes: chunk.bytes.length };
     });
   }
 
@@ -305,10 +297,6 @@ function namesLog({ query }: Tail): boolean {
 function tooSlow(stalledMs: number): Problem {
   const detail = `the client read nothing for ${stalledMs} ms; resume with Last-Event-ID`;
   return { kind: PROBLEM_KINDS.slowReader, detail };
-}
-
-function chargedChunk(chunk: EventChunk, readBytes: number): ChargedChunk {
-  return { chunk, charge: new Charge(chunk.bytes.length), readBytes };
 }
 
 function timeOf({ start, end }: SliceEntry, { bytes }: Slice): number {

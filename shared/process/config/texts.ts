@@ -80,10 +80,6 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   MAX_READERS: {
     does: 'How many tails a node serves at once. The same number limits its reads and, separately, [each kind of waiting request](../limits.md#waiting-requests). Further requests get 503 `overloaded`. The client may send a second copy of a request that waits, so allow two requests for each such call.',
   },
-  MAX_READ_BYTES: {
-    does: 'How much response data may wait for [slow readers](../limits.md#slow-readers). Another three eighths of it are kept for faster readers. Tails have the same amounts to themselves.',
-    unit: 'bytes',
-  },
   MAX_WAIT_MS: { does: 'Longest wait for a seq or for the replication of an entry.', unit: 'ms' },
   STALLED_AFTER_MS: {
     does: 'Disconnects a client whose upload or download shows no progress for this long.',

@@ -137,6 +137,11 @@ export class FakeLogReader implements LogReader {
     return joinEntries(await this.readAt(seqs), separator);
   }
 
+  async readSlice(seq: number, offset: number, length: number) {
+    const [entry] = await this.read({ from: seq, to: seq, maxBytes: 1 });
+    return entry === undefined ? null : Buffer.from(entry.subarray(offset, offset + length));
+  }
+
   async lookUp<T>(find: () => T): Promise<T> {
     return find();
   }

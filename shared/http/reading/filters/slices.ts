@@ -80,12 +80,12 @@ export class Slices {
    * bytes are valid only during the call of `use`.
    */
   look<Result>(scan: EntryScan, use: (slice: Slice) => Result): Promise<Result> {
-    return this.scratch.lend(async (allocate) => use(await this.read(scan, allocate)));
+    return this.scratch.lend(async (allocate) => use(await this.read(scan, { allocate })));
   }
 
   /** Reads and decodes the first slice of the scan. Rejects with a `StorageError`. */
-  async read(scan: EntryScan, allocate?: ReadRange['allocate']): Promise<Slice> {
-    const { bytes } = await readChunk(this.reader, scan, { maxBytes: CHUNK_BYTES, separator: LINE_FEED, allocate });
+  async read(scan: EntryScan, limits: Partial<Pick<ReadRange, 'maxBytes' | 'allocate'>> = {}): Promise<Slice> {
+    const { bytes } = await readChunk(this.reader, scan, { maxBytes: CHUNK_BYTES, ...limits, separator: LINE_FEED });
     const startMs = performance.now();
     const entries = entriesIn(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
     const nowMs = performance.now();

@@ -1,12 +1,11 @@
-/** Defines the sizes of the chunks in which entries are read for clients. */
+/** Defines the sizes in which entries are read for clients, and sent to them. */
 
-/**
- * The bytes of entries that are read at a time. The size is large enough to make the overhead of a read
- * small, and small enough to allow many slow readers at once.
- */
+/** The most bytes that are written to a response at a time, and thus all that a slow reader holds. */
+export const SLICE_BYTES = 64 * 1024;
+/** The bytes of entries that are read at a time. The size makes the overhead of a read small. */
 export const CHUNK_BYTES = 256 * 1024;
 /**
- * The chunk size while memory is short. Small chunks are slower to send, but leave room for eight times the
- * readers.
+ * The chunk size for a reader that would probably drop most of a large chunk. Such a chunk usually fits into
+ * one slice, although it exceeds this size by its last entry and by its framing.
  */
-export const SMALL_CHUNK_BYTES = CHUNK_BYTES / 8;
+export const SMALL_CHUNK_BYTES = SLICE_BYTES / 2;

@@ -1,6 +1,6 @@
 /**
  * Limits the load that readers put on a node: their number, the work of reading for them (step-queue.ts), and
- * the bytes that they have not taken yet (held-bytes.ts).
+ * the bytes that they have not taken yet (outlet.ts).
  *
  * Every route that sends or lists entries uses one `Read` for each response. It reads from the store in
  * *steps*, which wait in a queue. The queue is ordered by *tickets*: rising numbers that a `Read` draws when
@@ -10,14 +10,13 @@
  * client that takes nothing for `stalledMs` is cut off by stalled-reader.ts.
  */
 import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Context } from 'koa';
 import { ConcurrencyLimit } from '#http/concurrency-limit';
 import { onClose } from '#http/on-close';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
-import { reportCutOff } from '#http/stalled-reader';
 import { CHUNK_BYTES, SMALL_CHUNK_BYTES } from './chunks';
-import { type Charge, HeldBytes } from './held-bytes';
-import { Holder } from './holder';
+import { AHEAD_BYTES_MAX, Outlet, type ReadAhead } from './outlet';
 import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
@@ -32,15 +31,19 @@ const FINITE_STEPS_PER_TICKET = 16;
  */
 const MANY_HUNG_STEPS = 32;
 
+/**
+ * The connections that have had a reader. A socket's `bytesWritten` cannot tell a new one, because a tail has
+ * sent its headers before it reads.
+ */
+const knownSockets = new WeakSet<Socket>();
+
 interface ReadLimits {
   readonly readersMax: number;
-  readonly readBytesMax: number;
 }
 
 /**
  * Creates the limits of a node: one set for `finite` responses, and one (`following`) for tails and backups.
- * A consumer's next event thus does not queue behind a burst of queries. Slow tails take no memory from
- * queries either.
+ * A consumer's next event thus does not queue behind a burst of queries.
  */
 export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
@@ -51,23 +54,24 @@ export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: 
 
 /** The limits that all reads of one kind, finite or following, share. */
 export class Reads {
-  readonly held: HeldBytes;
+  readonly ahead: ReadAhead = { bytes: 0 };
   readonly concurrency: ConcurrencyLimit;
 
   constructor(
-    readonly limits: ReadLimits,
+    limits: ReadLimits,
     readonly stepsPerTicket: number,
     readonly queue: StepQueue,
     private readonly arrivals: { count: number },
   ) {
-    this.held = new HeldBytes(limits.readBytesMax);
     this.concurrency = new ConcurrencyLimit(limits.readersMax, 'reads are being sent');
   }
 
   open(ctx: Context): Read {
-    // A socket on which nothing has been written is a new connection. The queues count such arrivals, and
-    // slow their steps during a burst so that Node can accept the other connections (`StepQueue.refillSoon`).
-    if (ctx.req.socket.bytesWritten === 0) this.arrivals.count += 1;
+    // The queues count the readers on new connections, and slow their steps during a burst so that Node can
+    // accept the other connections (`StepQueue.refillSoon`).
+    const { socket } = ctx.req;
+    if (!knownSockets.has(socket)) this.arrivals.count += 1;
+    knownSockets.add(socket);
     return new Read(ctx, this);
   }
 
@@ -86,8 +90,8 @@ export class Reads {
  * everything when the response closes.
  */
 export class Read {
+  readonly outlet: Outlet;
   private readonly response: ServerResponse;
-  private readonly holder: Holder;
   private ticket: number;
   /** The number of steps that have used the current ticket. */
   private steps = 0;
@@ -101,34 +105,25 @@ export class Read {
     private readonly reads: Reads,
   ) {
     this.response = ctx.res;
-    this.holder = new Holder(reads.held, () => {
-      reportCutOff(ctx, 'memory');
-      ctx.res.destroy();
-    });
+    this.outlet = new Outlet(ctx.res, reads.ahead);
     this.ticket = reads.queue.drawTicket();
     onClose(this.response, () => {
       this.cancel?.();
-      this.release();
       reads.concurrency.give(this.slots);
     });
   }
 
-  /** Whether the read waits for its turn, for a place or for its client, rather than for the disk. */
+  /** Whether the read waits for its turn, rather than for the disk or for its client. */
   get isWaiting(): boolean {
     return this.cancel !== null;
   }
 
-  /** Whether a large chunk would have to wait for a place now. */
-  get isContended(): boolean {
-    return this.reads.held.waitingCount > 0;
-  }
-
-  /** The bytes of entries that a step should read now. Chunks shrink while memory is short. */
+  /** The bytes of entries that a step should read now. Chunks shrink if most of a large one may be dropped. */
   get chunkBytes(): number {
-    const { held, queue, limits } = this.reads;
-    const isMemoryShort = held.bytes >= limits.readBytesMax / 2;
+    const { ahead, queue } = this.reads;
+    const mayBeDropped = this.outlet.isSlow || ahead.bytes >= AHEAD_BYTES_MAX / 2;
     const hasManyHungSteps = queue.writtenOff >= MANY_HUNG_STEPS;
-    return isMemoryShort || hasManyHungSteps ? SMALL_CHUNK_BYTES : CHUNK_BYTES;
+    return mayBeDropped || hasManyHungSteps ? SMALL_CHUNK_BYTES : CHUNK_BYTES;
   }
 
   /**
@@ -153,8 +148,7 @@ export class Read {
   async step<Result>(work: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
     const { queue, stepsPerTicket } = this.reads;
     this.checkWanted();
-    // A read with an unused place keeps its ticket, because other readers wait for that place.
-    if (this.steps >= stepsPerTicket && !this.holder.hasPlace) {
+    if (this.steps >= stepsPerTicket) {
       this.ticket = queue.drawTicket();
       this.steps = 0;
     }
@@ -171,37 +165,13 @@ export class Read {
   }
 
   /**
-   * Produces the next chunk of the response, and charges its memory to this read. The client must have taken
-   * the previous chunk. The size of a chunk is known only after it is produced. If there is no place for it,
-   * the chunk is dropped, and `produce` is called again when there is one. The log may have changed before
-   * either call. Rejects with a `ProblemError` if the client leaves.
+   * Resolves once the client has taken everything before the next chunk, which includes the responses to
+   * earlier pipelined requests. A chunk must not be read sooner, because it would wait in memory. Rejects
+   * with a `ProblemError` if the client leaves.
    */
-  hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
-    // The response to a pipelined request has no socket until the earlier response has ended. It must not
-    // take a place that the earlier response needs.
-    if (this.response.socket === null) return this.waitFor('socket').then(() => this.hold(produce, chargeOf));
-    this.recordTaken();
-    return produce().then((result) => {
-      this.checkWanted();
-      const charge = chargeOf(result);
-      return this.holder.tryHold(charge) ? result : this.holdLater(charge.bytes, produce, chargeOf);
-    });
-  }
-
-  /** Resolves once the client has taken what was written to the response. */
   async untilTaken(): Promise<void> {
-    if (this.response.writableNeedDrain) await this.waitFor('drain');
-    this.recordTaken();
-  }
-
-  /** Records that the client has taken the last chunk. The read may keep its place for the next one. */
-  recordTaken(): void {
-    this.holder.recordTaken();
-  }
-
-  /** Gives up the read's memory, because no chunk is on its way or about to follow. */
-  release(): void {
-    this.holder.release();
+    if (this.outlet.isBehind) await this.outlet.whenTaken();
+    this.checkWanted();
   }
 
   /**
@@ -215,23 +185,6 @@ export class Read {
   isPageOver(deadlineMs: number): boolean {
     const { queue, stepsPerTicket } = this.reads;
     return performance.now() >= deadlineMs && (!queue.hasWaiters || this.steps >= stepsPerTicket / 2);
-  }
-
-  /** This is a separate method, so that no closure keeps the dropped chunk in memory during the wait. */
-  private async holdLater<Result>(
-    bytes: number,
-    produce: () => Promise<Result>,
-    chargeOf: (result: Result) => Charge,
-  ): Promise<Result> {
-    await this.wait<void>((wake) => this.holder.enqueue(bytes, wake));
-    return this.hold(produce, chargeOf);
-  }
-
-  private async waitFor(event: 'socket' | 'drain'): Promise<unknown> {
-    return this.wait((wake) => {
-      this.response.once(event, wake);
-      return () => void this.response.off(event, wake);
-    });
   }
 
   /**

@@ -18,6 +18,7 @@ import { CONSUMER_NAMES_MAX } from '#storage/consumer-names';
 import { CHUNK_BYTES } from '../limits/chunks';
 import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
+import { RELISTED_MAX } from '../sending/list-body';
 import { type Backlog, backlogOf, readMoreBacklog } from './backlog';
 import { lookUpEach } from './look-up-each';
 
@@ -62,9 +63,9 @@ export class ConsumerList {
    *
    * Calls run one after another, so that each starts from the backlogs of the previous call. Concurrent calls
    * would each hold their own copy of every consumer's `input` in memory.
-   * @param only the name of the one consumer to measure, or null for all whose names the store knows
+   * @param only the names of the consumers to measure, or null for all whose names the store knows
    */
-  list(window: ReadWindow, read: Read, only: string | null = null): Promise<ConsumerSummary[]> {
+  list(window: ReadWindow, read: Read, only: readonly string[] | null = null): Promise<ConsumerSummary[]> {
     const listing = this.last.then(() => this.summaries(window, read, only));
     this.last = listing.then(
       () => undefined,
@@ -73,8 +74,24 @@ export class ConsumerList {
     return listing;
   }
 
-  private async summaries(window: ReadWindow, read: Read, only: string | null): Promise<ConsumerSummary[]> {
-    const backlogs = await this.measured(only === null ? this.reader.consumers.names.sort() : [only], window, read);
+  /** Returns the first consumers whose names sort after `name`. The result is empty only if there are none. */
+  async listAfter(name: string, window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
+    for (let after = name; ;) {
+      const names = this.namesAfter(after);
+      if (names.length === 0) return [];
+      const list = await this.list(window, read, names);
+      if (list.length > 0) return list;
+      after = names.at(-1) as string;
+    }
+  }
+
+  private namesAfter(name: string): readonly string[] {
+    const later = this.reader.consumers.names.filter((each) => each > name);
+    return later.sort().slice(0, RELISTED_MAX);
+  }
+
+  private async summaries(window: ReadWindow, read: Read, only: readonly string[] | null): Promise<ConsumerSummary[]> {
+    const backlogs = await this.measured(only ?? this.reader.consumers.names.sort(), window, read);
     await read.step(
       () => this.readInput(backlogs, window),
       (bytes) => bytes,

@@ -6,32 +6,32 @@
  * that `pinHistory` returns detects.
  *
  * Lists share the node's limits on readers (../limits/reads.ts). `read.admit` takes a reader's slot, or
- * throws 503. `read.hold` calls `produce`, and counts the result's size (its `Charge`) against the memory for
- * reads. If the result does not fit, `hold` discards it, and calls `produce` again when it has a place.
+ * throws 503. A long list leaves in slices (../sending/list-body.ts).
  */
 
-import { Readable } from 'node:stream';
 import type { Context } from 'koa';
 import type { z } from 'zod';
 import { permitRead } from '#http/grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { parseQuery, queryIn } from '#http/query';
+import { respondInSlices, type SlicedBody } from '#http/sliced-response';
 import { JSON_CONTENT_TYPE } from '#http/text-response';
 import { prefixesOf } from '#protocol/consumer-input';
 import { tokenAt, tokenText } from '#protocol/resume-token';
+import type { ReadWindow, StreamSummary } from '#protocol/stream-lookup';
 import { namesNoConsistency } from '../confirmation';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setFilterCount, setHeaders } from '../headers';
-import { pinHistory } from '../history-check';
-import { Charge } from '../limits/held-bytes';
-import type { Reads } from '../limits/reads';
+import { type Pin, pinHistory } from '../history-check';
+import type { Read, Reads } from '../limits/reads';
 import { isOvertaken, type LogReader, type ReaderPosition, windowOf } from '../log-reader';
 import { trimmed } from '../page';
 import { CONSUMERS_QUERY, EVERYTHING, type ReadingQuery, STREAMS_LIMIT_MAX, STREAMS_QUERY } from '../query';
+import { listBody, RELISTED_MAX, type Relist } from '../sending/list-body';
 import { staleNode } from '../staleness';
-import { ConsumerList } from './consumers';
+import { ConsumerList, type ConsumerSummary } from './consumers';
 import { NameSearch } from './name-search';
-import { StreamLists } from './streams';
+import { StreamLists, type StreamsRequest } from './streams';
 
 /**
  * The time for which `GET /consumers` waits while the log is searched for consumers that the store does not
@@ -43,16 +43,6 @@ const SEARCH_WAIT_MS = 500;
  * needs. A later page of `GET /streams` cannot start again, and is answered with 410.
  */
 const ATTEMPTS_MAX = 3;
-/**
- * The number of consumers that are serialised at a time. With the longest filters, a whole list is over 40 MB
- * of text.
- */
-const PIECE_ITEMS = 64;
-/**
- * The memory that is charged for each listed consumer. It excludes the consumer's input, which all lists
- * share.
- */
-const ITEM_BYTES = 128;
 
 export interface ListParts {
   readonly reader: LogReader;
@@ -112,17 +102,11 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     mayContinue: () => isIntact() && !stopping.aborted,
     read,
   };
-  const produce = async () => {
-    // `hold` may call this function after a wait. If a trim has passed `from` by then, `lists.page` would
-    // return an empty last page, as if the listing were complete.
-    const wasTrimmedMeanwhile = from >= position.first && from < reader.position().first;
-    const found = wasTrimmedMeanwhile ? 'overtaken' : await lists.page(request);
-    return found === null || found === 'overtaken' ? found : { next: found.next, body: jsonOf(found.streams) };
-  };
-  const page = await read.hold(
-    produce,
-    (found) => new Charge(found === null || found === 'overtaken' ? 0 : found.body.length),
-  );
+  await read.untilTaken();
+  // If a trim has passed `from` during that wait, `lists.page` would return an empty last page, as if the
+  // listing were complete.
+  const wasTrimmedMeanwhile = from >= position.first && from < reader.position().first;
+  const page = wasTrimmedMeanwhile ? 'overtaken' : await lists.page(request);
   // Null means that `mayContinue` has ended the scan, or that a snapshot is replacing the log.
   if (page === null) throw interrupted(stopping);
   if (page === 'overtaken') {
@@ -142,7 +126,16 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
       query.set(name, String(value));
     ctx.set('Link', `</streams?${query.toString()}>; rel="next"`);
   }
-  sendList(ctx, { ...position, commit: at }, page.body);
+  const relist = streamsAgain(lists, { ...request, mayContinue: isIntact, limit: page.streams.length });
+  sendList(ctx, { ...position, commit: at }, listBody(page.streams, relist, read));
+}
+
+/** @param request has the number of the page's streams as its `limit` */
+function streamsAgain(lists: StreamLists, request: StreamsRequest): Relist<StreamSummary> {
+  return async ({ seq }, sentCount) => {
+    const limit = Math.min(request.limit - sentCount, RELISTED_MAX);
+    return limit === 0 ? [] : lists.relist({ ...request, from: seq - 1, limit });
+  };
 }
 
 async function sendConsumers(
@@ -163,42 +156,37 @@ async function sendConsumers(
   read.admit();
   const isIntact = pinHistory(reader, position.commit);
   const unsearchedCount = name === null ? search.left : 0;
-  const produce = async () => {
-    const list = await consumers.list(windowOf(position, query), read, name);
-    // The first piece is the whole body of a short list. A longer list is serialised piece by piece while it
-    // is sent, so only one piece of its text is charged.
-    return { list, firstPiece: jsonOf(list.slice(0, PIECE_ITEMS)) };
-  };
-  const { list, firstPiece } = await read.hold(
-    produce,
-    (each) => new Charge(each.firstPiece.length + each.list.length * ITEM_BYTES),
-  );
+  const window = windowOf(position, query);
+  await read.untilTaken();
+  const list = await consumers.list(window, read, name === null ? null : [name]);
   if (!isIntact()) throw interrupted(stopping);
   // A lag reveals how many entries the input has. An unknown input counts as the whole log.
   if (name !== null)
     for (const { input } of list) permitRead(ctx, { stream: input?.stream ?? null, prefix: prefixesOf(input ?? {}) });
   // Once a trim has passed the list's commit, the index cannot tell the streams' versions at that commit. The
   // list of the last attempt is sent even so.
-  if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX) {
-    read.release();
+  if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)
     return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
-  }
   const lastUnsearchedSeq = position.first + unsearchedCount - 1;
   if (unsearchedCount > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(lastUnsearchedSeq) });
   // The node keeps a limited number of consumers' names. `omittedTo` is the seq of the last entry whose name
   // did not fit, which no longer matters once that entry is trimmed.
   else if (name === null && reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
-  sendList(
-    ctx,
-    position,
-    list.length <= PIECE_ITEMS ? firstPiece : Readable.from(piecesOf(list), { objectMode: false }),
-  );
+  const relist = consumersAgain(consumers, window, read, () => isIntact() && !isOvertaken(position, reader));
+  sendList(ctx, position, listBody(list, relist, read));
 }
 
-function* piecesOf(list: readonly object[]): Generator<string> {
-  for (let at = 0; at < list.length; at += PIECE_ITEMS)
-    yield (at === 0 ? '[' : ',') + JSON.stringify(list.slice(at, at + PIECE_ITEMS)).slice(1, -1);
-  yield ']';
+function consumersAgain(
+  consumers: ConsumerList,
+  window: ReadWindow,
+  read: Read,
+  isShown: Pin,
+): Relist<ConsumerSummary> {
+  return async ({ name }) => {
+    const list = await consumers.listAfter(name, window, read);
+    if (isShown()) return list;
+    throw new Error(`the entries up to ${window.end} were trimmed or replaced while their consumers were sent`);
+  };
 }
 
 function parsed<Schema extends z.ZodObject>(ctx: Context, schema: Schema): z.output<Schema> {
@@ -216,12 +204,9 @@ function interrupted(stopping: AbortSignal): ProblemError {
   return new ProblemError(stopping.aborted ? { kind: PROBLEM_KINDS.shuttingDown, detail } : staleNode('catching-up'));
 }
 
-function jsonOf(list: readonly object[]): Buffer {
-  return Buffer.from(JSON.stringify(list));
-}
-
-function sendList(ctx: Context, position: ReaderPosition, body: Buffer | Readable): void {
+function sendList(ctx: Context, position: ReaderPosition, body: Buffer | SlicedBody): void {
   setHeaders(ctx, positionHeaders(position));
   ctx.set({ 'Cache-Control': 'no-cache', 'Content-Type': JSON_CONTENT_TYPE });
-  ctx.body = body;
+  if (Buffer.isBuffer(body)) ctx.body = body;
+  else respondInSlices(ctx, body);
 }

@@ -126,6 +126,20 @@ export class StreamLists {
   }
 
   /**
+   * Lists the next streams of a page again, at least one and up to `request.limit`. Rejects if the log no
+   * longer shows them.
+   */
+  async relist(request: StreamsRequest): Promise<readonly StreamSummary[]> {
+    for (let { from } = request; from > 0;) {
+      const page = await this.page({ ...request, from });
+      if (page === null || page === 'overtaken') break;
+      if (page.streams.length > 0) return page.streams;
+      from = page.next;
+    }
+    throw new Error(`the entries up to ${request.from} were trimmed or replaced while their streams were sent`);
+  }
+
+  /**
    * Reads the newest slice of the range, and looks up its new streams. Returns null if the scan may not
    * continue, or if the entries are gone without a trim.
    */

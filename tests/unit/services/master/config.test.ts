@@ -56,7 +56,6 @@ describe('the settings of a master', () => {
         certificate: null,
         limits: {
           readersMax: 1_000,
-          readBytesMax: 64 * MEBIBYTE,
           waitMsMax: 3_600_000,
           stalledMs: 10_000,
           seqGraceMs: 1_500,
@@ -194,6 +193,10 @@ describe('the settings of a master', () => {
     expect(faultsOf({ NODE_ID: 'a b', SECONDARYS: 'a' })).toHaveLength(2);
   });
 
+  it('say nothing of MAX_READ_BYTES, which earlier releases had', () => {
+    expect(readMasterSettings({ MAX_READ_BYTES: '64MiB' }).misspelt).toEqual([]);
+  });
+
   it('say nothing of the variables of others', () => {
     const environment = { DELAY_MS: '1', FAIL_RATE: '0', FAULT_INJECTION: 'true', NODE_ENV: 'test', LOGNAME: 'me' };
     const others = {
@@ -285,7 +288,6 @@ describe('the settings of a master', () => {
     ['RETENTION_BYTES', { RETENTION_BYTES: '1.000GB' }],
     ['RETENTION_ENTRIES', { RETENTION_ENTRIES: '1GB' }],
     ['MAX_READERS', { MAX_READERS: '0' }],
-    ['MAX_READ_BYTES', { MAX_READ_BYTES: '1000' }],
     ['MAX_WAIT_MS', { MAX_WAIT_MS: '86400001' }],
     ['STALLED_AFTER_MS', { STALLED_AFTER_MS: '10' }],
     ['DATA_DIR', { DATA_DIR: '/data\n' }],

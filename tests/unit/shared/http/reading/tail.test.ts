@@ -465,7 +465,7 @@ describe('following the log as events', () => {
     it('a reader that takes nothing is told once, and gets nothing of the old history after that', async () => {
       options.stalledMs = 60_000;
       await start();
-      const [old, fresh] = ['o', 'n'].map((letter) => letter.repeat(100_000));
+      const [old, fresh] = ['o', 'n'].map((letter) => letter.repeat(50_000));
       log.messageOf = () => old ?? '';
       log.moveHead(1_000);
       const events = await follow();

@@ -4,7 +4,6 @@
  */
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Charge, HeldBytes } from '#http/reading/limits/held-bytes';
 import { StepQueue } from '#http/reading/limits/step-queue';
 import { createMasterApp } from '#master/http/app';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -34,6 +33,7 @@ let turn = 0;
 beforeEach(() => {
   log = new StreamLog();
   master = Object.assign(new FakeMaster(), { reader: log.reader });
+  master.onRead = () => ({ outcome: 'confirmed', head: log.entries.length });
   reads = [];
   beforeRead = () => undefined;
   turn = 0;
@@ -96,22 +96,6 @@ function closeQueues() {
   return {
     open: () => hasSpace.mockRestore(),
     untilWaiting: (count) => eventually(`${count} steps wait`, () => expect(waiting()).toBe(count)),
-  };
-}
-
-/** Stands for readers whose places nobody can take. They fill both pools, once a reader asks for a place. */
-function takeAllPlaces() {
-  const charges = [new Charge(MIB), new Charge(MIB)];
-  let held = null;
-  const poolFor = jest.spyOn(HeldBytes.prototype, 'poolFor').mockImplementation(function (...args) {
-    poolFor.mockRestore();
-    held = this;
-    for (const charge of charges) this.hold(charge, this.poolFor(charge, null, false));
-    return this.poolFor(...args);
-  });
-  return {
-    free: () => charges.map((charge) => held.release(charge)),
-    untilAwaited: () => eventually('a reader waits for a place', () => expect(held.waitingCount).toBe(1)),
   };
 }
 
@@ -178,6 +162,14 @@ test.each([...ROUTES, ['/consumers', JSON_ARRAY], ['/backup', JSON_ARRAY]])(
     expect(await statusOf(staying)).toBe(200);
   },
 );
+
+test.each([JSON_ARRAY, EVENTS])('the queues count readers of %s that arrive on new connections', async (accept) => {
+  fill(1, 'a');
+  await serve();
+  const steps = jest.spyOn(StepQueue.prototype, 'tryStart');
+  await Promise.all((await askAtOnce(3, () => '/messages?limit=1', accept)).map(statusOf));
+  expect(steps.mock.contexts[0].arrivals.count).toBe(3);
+});
 
 test('appends, their receipts, checks of positions and probes do not wait behind readers', async () => {
   fill(2, 'a');
@@ -300,15 +292,17 @@ describe('a reader that waits', () => {
     for (const socket of sockets) expect((await readToEnd(socket)).match(/id-\d/g)).toEqual(ids);
   });
 
-  test('for a place is told if a trim has passed the cursor of its list', async () => {
-    log.append(...Array.from({ length: 1_500 }, (_, at) => `stream-${at}`));
-    await serve({ readBytesMax: MIB });
-    const places = takeAllPlaces();
-    const answer = service.ask({ path: '/streams?at=1500&from=1400&limit=2000' });
-    await places.untilAwaited();
-    log.trim(1_450);
-    places.free();
-    expect((await answer).status).toBe(410);
+  test('behind a pipelined request is told if a trim has passed the cursor of its list', async () => {
+    fill(15, 'a');
+    await serve();
+    const socket = await service.connect();
+    const waits = jest.spyOn(log.reader, 'whenVisible');
+    socket.write(requestOf('/streams/a?minSeq=16', '*/*', 'keep-alive') + requestOf('/streams?at=15&from=10'));
+    await eventually('the first request waits', () => expect(waits).toHaveBeenCalled());
+    await service.ask({ path: '/livez' });
+    log.trim(12);
+    fill(1, 'a');
+    expect((await readToEnd(socket)).match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 410']);
   });
 
   test.each([
@@ -334,93 +328,29 @@ describe('a reader that waits', () => {
 
 describe('readers that take nothing', () => {
   /** Each response is far longer than the kernel's buffers. */
-  const ENTRIES = 100;
+  const ENTRIES = 60;
 
-  /** Returns the sockets of a crowd that has filled both pools, and what the node has held meanwhile. */
-  async function stalledCrowd(pathOf, accept) {
-    fill(ENTRIES);
-    await serve({ readBytesMax: MIB });
-    const seen = { bytesMax: 0, held: null };
-    const { hold } = HeldBytes.prototype;
-    jest.spyOn(HeldBytes.prototype, 'hold').mockImplementation(function (...args) {
-      hold.apply(this, args);
-      seen.held = this;
-      seen.bytesMax = Math.max(seen.bytesMax, this.bytes);
-    });
-    const sockets = await askAtOnce(20, pathOf, accept);
-    for (const socket of sockets) socket.on('error', () => undefined);
-    await eventually('one of them has lost its place', () => expect(cutOffPorts()).not.toEqual([]));
-    return { sockets, seen };
-  }
-
-  const cutOffPorts = () =>
-    lines.filter(({ event, cause }) => event === 'http.reader-cut-off' && cause === 'memory').map(({ port }) => port);
   const seqsIn = (text) => text.match(/(?<="seq":)\d+/g).map(Number);
-  const seqsFrom = (from) => Array.from({ length: ENTRIES - from + 1 }, (_, at) => from + at);
+  const ALL = Array.from({ length: ENTRIES }, (_, at) => at + 1);
 
-  describe.each([
-    ['finite responses', (at) => `/messages?from=${at + 1}`, JSON_ARRAY],
-    ['tails', (at) => `/messages?from=${at + 1}&limit=${ENTRIES - at}&header=h:0`, EVENTS],
-  ])('of %s', (_, pathOf, accept) => {
-    test('hold a bounded number of bytes, and those with a safe place are served whole', async () => {
-      const { sockets, seen } = await stalledCrowd(pathOf, accept);
-      await eventually('nobody waits', () => expect(seen.held.waitingCount).toBe(0));
-      const kept = sockets.filter(({ localPort }) => !cutOffPorts().includes(localPort));
-      expect(kept.length).toBeGreaterThanOrEqual(3);
-      for (const socket of kept) expect(seqsIn(await readToEnd(socket))).toEqual(seqsFrom(sockets.indexOf(socket) + 1));
-      // A reader that keeps its place has two charges for a moment.
-      expect(seen.bytesMax).toBeLessThan(1.5 * MIB + 2 * LARGE.message.length);
-      await eventually('nothing is held', () => expect(seen.held.bytes).toBe(0));
-    });
-
-    test('stop neither a read nor a tail of large entries', async () => {
-      await stalledCrowd(pathOf, accept);
-      const ask = (Accept) => service.ask({ path: `/messages?limit=${ENTRIES}`, headers: { Accept } });
-      for (const { text } of await Promise.all([JSON_ARRAY, EVENTS].map(ask)))
-        expect(seqsIn(text)).toEqual(seqsFrom(1));
-    });
-  });
-
-  test('make no small read and no tail wait, and get none refused', async () => {
-    fill(2);
-    log.append({ stream: 'b', message: 'small' });
-    fill(100, { stream: 'c', message: 'x'.repeat(1_000) });
-    await serve({ readBytesMax: MIB });
-    const places = takeAllPlaces();
-    const [large] = await askAtOnce(1, () => '/messages?limit=1');
-    await places.untilAwaited();
-    const paths = [
-      '/messages?stream=b',
-      '/messages/3',
-      '/stream-pages?committed=true&stream=b',
-      '/streams',
-      '/consumers',
-    ];
-    for (const path of paths) expect([path, (await service.ask({ path })).status]).toEqual([path, 200]);
-    const [page] = (await service.ask({ path: '/stream-pages?committed=true&stream=c' })).json();
-    expect(page.next).toBe(page.entries.length + 1);
-    expect(page.entries.length).toBeGreaterThan(20);
-    const [tail] = await askAtOnce(1, () => '/messages?limit=3', EVENTS);
-    expect(await readToEnd(tail)).toContain('"small"');
-    places.free();
-    expect(await readToEnd(large)).toContain('"seq":1');
+  test.each([
+    ['finite responses', '/messages', JSON_ARRAY],
+    ['tails', `/messages?limit=${ENTRIES}&header=h:0`, EVENTS],
+  ])('of %s keep nothing that was read, stop no other reader, and are served whole', async (_, path, accept) => {
+    fill(ENTRIES);
+    await serve();
+    const sockets = await askAtOnce(2, () => path, accept);
+    expect(seqsIn((await service.ask({ path, headers: { Accept: accept } })).text)).toEqual(ALL);
+    // Tails share their newest chunks, which stay in memory.
+    await untilCollected(new Map(reads.slice(0, -4).map(({ memory }, at) => [`chunk ${at}`, memory])));
+    for (const socket of sockets) expect(seqsIn(await readToEnd(socket))).toEqual(ALL);
+    expect(lines.filter(({ event }) => event === 'http.reader-cut-off')).toEqual([]);
   });
 });
 
-test('tails that share a chunk are charged for it once', async () => {
-  fill(1, 'a');
-  await serve({ readBytesMax: MIB });
-  const enqueue = jest.spyOn(HeldBytes.prototype, 'enqueue');
-  const sockets = await askAtOnce(12, () => '/messages?from=2&limit=1', EVENTS);
-  await Promise.all(sockets.map((socket) => once(socket, 'readable')));
-  fill(1);
-  expect(new Set(await Promise.all(sockets.map(statusOf)))).toEqual(new Set([200]));
-  expect(enqueue).not.toHaveBeenCalled();
-});
-
-test('pipelined requests take no place from the one before them', async () => {
+test('pipelined requests for large entries are all answered', async () => {
   fill(30);
-  await serve({ readBytesMax: MIB });
+  await serve();
   const socket = await service.connect();
   const entries = Array(20).fill(requestOf('/messages/1', '*/*', 'keep-alive'));
   socket.write([requestOf('/messages', '*/*', 'keep-alive'), ...entries, requestOf('/livez')].join(''));
