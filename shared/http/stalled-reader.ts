@@ -28,9 +28,9 @@ export function markUnresumable(ctx: Context): void {
 export function cutOffStalled(ctx: Context, stalledMs: number, cutOff = (): void => void ctx.res.destroy()): void {
   const response = ctx.res;
   const ms = ctx.state.isUnresumable === true ? UNRESUMABLE_FACTOR * stalledMs : stalledMs;
-  let sentBefore = sentBelowTls(response);
+  let sentBefore = sentBytes(response);
   response.setTimeout(ms, () => {
-    const sent = sentBelowTls(response);
+    const sent = sentBytes(response);
     // If nothing is buffered, the silence is not the client's fault: this node is still reading the log.
     if (response.writableLength === 0 || sent !== sentBefore) {
       sentBefore = sent;
@@ -46,10 +46,13 @@ export function cutOffStalled(ctx: Context, stalledMs: number, cutOff = (): void
 }
 
 /**
- * Returns the encrypted bytes that the kernel has taken, or null without TLS. The timeout of a plain socket
- * notices the progress of a write by itself, but that of a TLS socket sees only whole writes.
+ * Returns a number that grows while the client makes progress. Progress between two timeouts earns it another
+ * one, because the kernel takes slices in bursts that can be far apart.
+ *
+ * The timeout of a plain socket notices the progress within a write by itself, but that of a TLS socket sees
+ * only whole writes. With TLS, the number is therefore that of the encrypted bytes that the kernel has taken.
  */
-function sentBelowTls({ socket }: ServerResponse): number | null {
+function sentBytes({ socket }: ServerResponse): number | undefined {
   const tcp = (socket as TlsInternals | null)?._handle?._parent;
-  return tcp ? tcp.bytesWritten - tcp.writeQueueSize : null;
+  return tcp ? tcp.bytesWritten - tcp.writeQueueSize : socket?.bytesWritten;
 }

@@ -4,6 +4,7 @@
  * reconnects.
  */
 import { isBookkeeping, trimmedRange } from '#protocol/bookkeeping';
+import { ownBytes } from '#protocol/own-bytes';
 import type { LogRecord } from '#protocol/record';
 import { type ReignRun, type ResetReason, reignRunAt, tokenAt, tokenRest, tokenText } from '#protocol/resume-token';
 import { type Problem, problemBody } from '../problem';
@@ -147,7 +148,18 @@ function interleaved(prefixes: readonly string[], entries: EntrySource, seqAt: E
   }
   const count = prefixes.length;
   const last = count === 0 ? 0 : seqAt(count - 1);
-  return { bytes: events, starts, ends, trailerBytes: 2, escapes: true, seqAt, count, last };
+  // A small event can wait long for a stalled reader, and must not keep a block of Node's pool alive.
+  const { buffer, byteOffset } = ownBytes(events);
+  return {
+    bytes: Buffer.from(buffer, byteOffset, size),
+    starts,
+    ends,
+    trailerBytes: 2,
+    escapes: true,
+    seqAt,
+    count,
+    last,
+  };
 }
 
 /** An instruction to the client to drop its entries from the seq `from` on. The tail continues at `from`. */

@@ -114,7 +114,8 @@ export function framed(
   const ends: number[] = [];
   for (let start = 0; start < bytes.length;) {
     starts.push(start);
-    const end = bytes.indexOf(LINE_FEED, start);
+    const found = bytes.indexOf(LINE_FEED, start);
+    const end = found < 0 ? bytes.length - 1 : found;
     bytes[end] = starts.length === scan.limit ? close : separator;
     start = end + 1;
     ends.push(start);
