@@ -2,6 +2,9 @@
 
 /** The most bytes that are written to a response at a time, and thus all that a slow reader holds. */
 export const SLICE_BYTES = 64 * 1024;
+/** The size of a slice of a long text while a crowd of clients is behind, each of which holds its last slice. */
+export const CROWDED_SLICE_BYTES = SLICE_BYTES / 8;
+
 /** The bytes of entries that are read at a time. The size makes the overhead of a read small. */
 export const CHUNK_BYTES = 256 * 1024;
 /**

@@ -8,15 +8,24 @@
  */
 import type { ServerResponse } from 'node:http';
 import { onClose } from '#http/on-close';
+import { CROWDED_SLICE_BYTES, SLICE_BYTES } from './chunks';
 
 /** A client is prompt if it takes a slice within this time. */
 const PROMPT_MS = 50;
 /** The most read-ahead that all readers of one kind keep while they wait to see whether a client is prompt. */
 export const AHEAD_BYTES_MAX = 16 * 2 ** 20;
 
-/** The read-ahead that the readers of one kind keep at the moment. */
+/** This many readers of one kind that wait for their clients are a crowd. */
+const CROWD = 256;
+/** The kernel buffers less than this for a socket, so a client that has taken more is really reading. */
+const BUFFERED_BYTES_MAX = 8 * 2 ** 20;
+
+/** What the readers of one kind keep at the moment. */
 export interface ReadAhead {
+  /** Their read-ahead. */
   bytes: number;
+  /** The number of readers that have dropped it, and wait for their clients. */
+  behindCount: number;
 }
 
 export class Outlet {
@@ -24,6 +33,7 @@ export class Outlet {
   isSlow = false;
   /** The number of writes whose callback has not run. */
   private writes = 0;
+  private writtenBytes = 0;
   /** Ends the current wait for the client. It is null while there is no wait. */
   private wake: (() => void) | null = null;
 
@@ -43,12 +53,22 @@ export class Outlet {
     return socket === null || (this.writes > 0 && writableLength > 0);
   }
 
+  /**
+   * The size for the next slices of a long text. In a crowd, only clients that are known to be fast get whole
+   * ones. Small slices cost more work for each byte, so they are not used sooner.
+   */
+  get sliceBytes(): number {
+    const isFast = !this.isSlow && this.writtenBytes > BUFFERED_BYTES_MAX;
+    return isFast || this.ahead.behindCount < CROWD ? SLICE_BYTES : CROWDED_SLICE_BYTES;
+  }
+
   /** The caller must not change the slice until the client has taken it. */
   write(slice: Uint8Array | string): void {
     const { response } = this;
     const { socket } = response;
     const startMs = performance.now();
     this.writes += 1;
+    this.writtenBytes += slice.length;
     // Node would postpone the system call to the next tick, and `isBehind` could not tell its outcome yet.
     socket?.cork();
     response.write(slice, () => {
@@ -62,7 +82,9 @@ export class Outlet {
   /** Resolves when the client has taken everything, or has left. */
   async whenTaken(): Promise<void> {
     if (this.response.socket === null) this.response.once('socket', () => this.wake?.());
+    this.ahead.behindCount += 1;
     while (this.isBehind && !this.response.closed) await this.nextEvent();
+    this.ahead.behindCount -= 1;
   }
 
   /**

@@ -54,7 +54,7 @@ export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: 
 
 /** The limits that all reads of one kind, finite or following, share. */
 export class Reads {
-  readonly ahead: ReadAhead = { bytes: 0 };
+  readonly ahead: ReadAhead = { bytes: 0, behindCount: 0 };
   readonly concurrency: ConcurrencyLimit;
 
   constructor(

@@ -87,10 +87,12 @@ export async function sendText(text: EntryText, sending: Sending, options: TextO
     return { count: ends.length, remainder: null };
   }
   // The slices are copied, because a view that waits for the client would keep the whole text in memory.
-  const copy = Buffer.allocUnsafeSlow(SLICE_BYTES);
+  const copy = Buffer.allocUnsafeSlow(outlet.sliceBytes);
   for (let sent = 0; ;) {
     const from = sent;
-    const { slice, end } = cutSlice(bytes, from, text.escapes, (limit) => sliceEnd(text, from, limit));
+    const { slice, end } = cutSlice(bytes, { from, sliceBytes: copy.length }, text.escapes, (limit) =>
+      sliceEnd(text, from, limit),
+    );
     outlet.write(copy.subarray(0, slice.copy(copy)));
     sent = end;
     const last = partitionPoint(0, ends.length, (at) => (ends[at] as number) < end);
@@ -119,14 +121,15 @@ async function sendNextSlice(
   { reader, read, mayContinue }: Sending,
 ): Promise<void> {
   const { offset } = progress;
-  const wanted = Math.min(SLICE_BYTES - TRAILER_BYTES_MAX, length - offset);
+  const { sliceBytes } = read.outlet;
+  const wanted = Math.min(sliceBytes - TRAILER_BYTES_MAX, length - offset);
   const bytes = await read.step(
     () => reader.readSlice(seq, offset, wanted),
     () => wanted,
   );
   if (bytes === null || !mayContinue()) throw new Error(`entry ${seq} was trimmed or truncated while it was sent`);
   const isLastRead = offset + bytes.length === length;
-  const { slice, end } = cutSlice(bytes, 0, escapes, (limit) =>
+  const { slice, end } = cutSlice(bytes, { from: 0, sliceBytes }, escapes, (limit) =>
     isLastRead && limit >= bytes.length ? bytes.length : characterStart(bytes, Math.min(limit, bytes.length - 1)),
   );
   progress.offset += end;
@@ -149,7 +152,7 @@ async function sendNextSlice(
  */
 function cutSlice(
   bytes: Buffer,
-  from: number,
+  { from, sliceBytes }: { readonly from: number; readonly sliceBytes: number },
   escapes: boolean,
   endBy: (limit: number) => number,
 ): { readonly slice: Buffer; readonly end: number } {
@@ -158,7 +161,7 @@ function cutSlice(
     const stored = bytes.subarray(from, end);
     return { slice: escapes ? escapeLineBreaks(stored) : stored, end };
   };
-  const room = SLICE_BYTES - TRAILER_BYTES_MAX;
+  const room = sliceBytes - TRAILER_BYTES_MAX;
   const full = cut(room);
   return full.slice.length <= room ? full : cut(Math.floor(room / ESCAPE_GROWTH));
 }
