@@ -71,9 +71,11 @@ function orForwarded(
   forward: (ctx: Context) => Promise<void> | null,
 ): typeof send {
   return (ctx) =>
-    send(ctx).catch(
-      (error: unknown) => (error instanceof UnconfirmedRead ? forward(ctx) : null) ?? Promise.reject(error),
-    );
+    send(ctx).catch((error: unknown) => {
+      const forwarded = error instanceof UnconfirmedRead ? forward(ctx) : null;
+      if (forwarded === null) throw error;
+      return forwarded;
+    });
 }
 
 async function sendStream(ctx: Context, reading: Reading): Promise<void> {
