@@ -15,6 +15,7 @@ const WRITERS: readonly (readonly [label: string, path: string, callee: string])
   ['file contexts.json', 'packages/cli/command-line/contexts.ts', 'stringify'],
   ['record control', 'shared/protocol/record.ts', 'stringify'],
   ['record position', 'packages/client/consume/input.ts', 'stringify'],
+  ['record position', 'packages/client/consume/declaration.ts', 'stringify'],
   ['record text-hash', 'shared/storage/disk/indexes/text-hash.ts', 'stringify'],
 ];
 
