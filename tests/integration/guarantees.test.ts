@@ -24,10 +24,11 @@ it(
     });
     expect(await jsonOf(master, '/health')).toMatchObject({ exposure: ALL_DONE, young: [], foreign: [] });
     expect((await master.entries('?linearizable=true')).length).toBe(1);
-    const elsewhere = await cluster.node('secondary-1').get('/messages?linearizable=true');
+    expect(await cluster.node('secondary-1').entries('?linearizable=true')).toHaveLength(1);
+    const elsewhere = await cluster.node('secondary-1').get('/consumers?linearizable=true');
     expect([elsewhere.status, elsewhere.headers.location]).toEqual([
       307,
-      `${master.url}/in-log/${(await master.health()).log}/messages?linearizable=true`,
+      `${master.url}/in-log/${(await master.health()).log}/consumers?linearizable=true`,
     ]);
 
     for (const id of cluster.secondaryIds) await cluster.node(id).setFaults({ paused: true });

@@ -177,13 +177,14 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
       ['/rlog/master/nodes/master', '/rlog/master'],
       ['/rlog/master/nodes/secondary-1', '/rlog/master'],
       ['/rlog/secondary-1/nodes/secondary-2', '/rlog/secondary-1/nodes/master'],
-    ])('Location and Link of %s are below %s', async (path, base) => {
+    ])('an append to %s has its Location below %s, and a Link leads to the next page', async (path, base) => {
       const response = await post(at(SUB_PATHS, `${path}/messages`), { message: 'linked' });
       const { seq } = (await response.json()) as { seq: number };
       expect(response.headers.get('Location')).toBe(`${base}/messages/${seq}`);
       const page = await fetch(at(SUB_PATHS, `${path}/messages?limit=1&linearizable=true`));
       const next = /^<(.*)>/.exec(page.headers.get('Link') ?? '')?.[1] ?? '';
-      expect(next.split('?')[0]).toBe(`${base}/messages`);
+      // The node that is asked serves the read itself.
+      expect(next.split('?')[0]).toBe(`${path.replace('/master/nodes/master', '/master')}/messages`);
       expect(await curl(at(SUB_PATHS, next))).toMatchObject([{ seq: 2 }]);
     });
 
