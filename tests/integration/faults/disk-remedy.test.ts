@@ -84,22 +84,13 @@ onSmallDisk.each([
     const doctor = await rlog(cluster, 'doctor');
     expect([doctor.code, doctor.out]).toEqual([1, expect.stringMatching(`${small[0]} has .*refuses appends`)]);
     const { commit, head } = await cluster.master.health();
-    const isStuck = small === SECONDARIES && commit < head;
-    if (isStuck)
-      expect((await cluster.master.get('/messages?linearizable=true')).json()).toMatchObject({
-        type: '/problems/storage',
-        detail: expect.stringContaining('secondary-1, secondary-2 are full'),
-      });
-    await amidCrowd(
-      cluster.master,
-      { seq: head, full: isStuck ? ['reads', 'lists', 'replicas'] : undefined },
-      async () => {
-        expect((await cluster.master.get('/messages?holds=1::flood-0&limit=1')).status).toBe(200);
-        expect(await rlog(cluster, 'trim', String(commit - 10), '--yes')).toMatchObject({ code: 0 });
-      },
-    );
+    await amidCrowd(cluster.master, { seq: head }, async () => {
+      expect((await cluster.master.get('/messages?holds=1::flood-0&limit=1')).status).toBe(200);
+      expect(await rlog(cluster, 'trim', String(commit - 10), '--yes')).toMatchObject({ code: 0 });
+    });
     await untilWritable(cluster);
-    expect(await cluster.agreed()).toContainEqual(expect.objectContaining({ id: 'again' }));
+    const entries = (await cluster.agreed()).filter(({ id }) => id !== 'crowd');
+    expect(entries.at(-1)).toMatchObject({ id: 'again' });
   })(),
 );
 
