@@ -20,7 +20,7 @@ import type { SecondaryView } from './view';
 /** A request or its reply may be lost, so the node asks again after this time. */
 const ASK_AGAIN_MS = 250;
 
-/** What readers must see before a read is answered. */
+/** A target is the state of the log that readers must see before a read is answered. */
 interface Target {
   /** The index of a committed record. */
   readonly index: number;
@@ -33,7 +33,7 @@ interface WaitingRead {
   readonly deadline: number;
   /** The ids of later reads that have given up. A request with such an id has left after this read arrived. */
   readonly laterIds: string[];
-  /** It is null until the master has confirmed the read. */
+  /** The target is null until the master has confirmed the read. */
   target: Target | null;
 }
 

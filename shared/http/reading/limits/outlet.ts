@@ -20,9 +20,9 @@ const CROWD = 256;
 /** The kernel buffers less than this for a socket, so a client that has taken more is really reading. */
 const BUFFERED_BYTES_MAX = 8 * 2 ** 20;
 
-/** What the readers of one kind keep at the moment. */
+/** The readers of one kind share these counts. */
 export interface ReadAhead {
-  /** Their read-ahead. */
+  /** The bytes that the readers keep as read-ahead. */
   bytes: number;
   /** The number of readers that have dropped it, and wait for their clients. */
   behindCount: number;
