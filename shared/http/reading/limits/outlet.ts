@@ -16,7 +16,7 @@ const PROMPT_MS = 50;
 export const AHEAD_BYTES_MAX = 16 * 2 ** 20;
 
 /** This many readers of one kind that wait for their clients are a crowd. */
-const CROWD = 256;
+const CROWD = 64;
 /** The kernel buffers less than this for a socket, so a client that has taken more is really reading. */
 const BUFFERED_BYTES_MAX = 8 * 2 ** 20;
 
@@ -31,9 +31,9 @@ export interface ReadAhead {
 export class Outlet {
   /** Whether the client was not prompt with its last slice. */
   isSlow = false;
+  writtenBytes = 0;
   /** The number of writes whose callback has not run. */
   private writes = 0;
-  private writtenBytes = 0;
   /** Ends the current wait for the client. It is null while there is no wait. */
   private wake: (() => void) | null = null;
 

@@ -148,8 +148,11 @@ export class Read {
   async step<Result>(work: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
     const { queue, stepsPerTicket } = this.reads;
     this.checkWanted();
-    if (this.steps >= stepsPerTicket) {
-      this.ticket = queue.drawTicket();
+    // A download yields, or a small read would wait while a crowd fills its sockets' buffers. A tail does
+    // not, because its size says nothing about the urgency of its next entry.
+    const isDownload = stepsPerTicket > 1 && this.outlet.writtenBytes > CHUNK_BYTES;
+    if (isDownload || this.steps >= stepsPerTicket) {
+      this.ticket = isDownload ? queue.drawYieldingTicket() : queue.drawTicket();
       this.steps = 0;
     }
     this.steps += 1;

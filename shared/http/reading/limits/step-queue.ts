@@ -102,6 +102,14 @@ export class StepQueue {
     return this.tickets;
   }
 
+  /**
+   * Returns a place that lets the next tickets pass, as many as there are waiting steps. A step with such a
+   * ticket thus yields to newcomers, and still cannot starve.
+   */
+  drawYieldingTicket(): number {
+    return this.drawTicket() + this.waiting.length;
+  }
+
   /** Starts a step if it need not wait. Otherwise it returns null. */
   tryStart(): Step | null {
     return this.hasWaiters || !this.hasSpace ? null : this.start();

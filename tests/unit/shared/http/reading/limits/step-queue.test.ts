@@ -87,6 +87,16 @@ test('the lowest ticket starts first, and a withdrawn step never starts', () => 
   expect([...started.keys()]).toEqual([105, 120, 130]);
 });
 
+test('a yielding ticket lets as many newcomers pass as steps were waiting, and no more', () => {
+  askMany(18);
+  const yielding = queue.drawYieldingTicket();
+  ask(yielding);
+  const newcomers = Array.from({ length: 3 }, () => queue.drawTicket());
+  for (const ticket of newcomers) ask(ticket);
+  endAll(0);
+  expect([...started.keys()]).toEqual([17, 18, newcomers[0], yielding, newcomers[2]]);
+});
+
 test('the next turn is left to readers that are still connecting', () => {
   askMany(32);
   endAll(MIB / 4);
