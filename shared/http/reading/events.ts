@@ -10,7 +10,8 @@ import { type ReignRun, type ResetReason, reignRunAt, tokenAt, tokenRest, tokenT
 import { type Problem, problemBody } from '../problem';
 import type { Progress } from './filters/progress';
 import type { Slice, SliceEntry } from './filters/slices';
-import { CHUNK_BYTES } from './limits/chunks';
+import { CHUNK_BYTES, SLICE_BYTES } from './limits/chunks';
+import { Scratch } from './limits/scratch';
 import type { LogReader, ReaderPosition } from './log-reader';
 import { type EntryScan, readScan, seqsFrom, seqsIn } from './scan';
 import type { EntryText } from './sending/entry-text';
@@ -96,12 +97,17 @@ export function matchingEvents(
     if (records.length === limit) break;
   }
   if (records.length === 0) return { ...NOTHING, scanned };
-  const events = eventsOf(reader, records);
+  // Tails share no chunk of matches, so its buffer can be reused once the chunk is sent.
+  const events = eventsOf(reader, records, new Scratch());
   return events === NOTHING ? NOTHING : { ...events, scanned, inputs };
 }
 
 /** Formats the records as events. Returns `NOTHING` if the log no longer has one of their seqs. */
-function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | 'bytes'>[]): EventChunk {
+function eventsOf(
+  reader: LogReader,
+  records: readonly Pick<LogRecord, 'seq' | 'bytes'>[],
+  scratch?: Scratch,
+): EventChunk {
   const position = reader.position();
   const prefixes: string[] = [];
   let run: ReignRun | null = null;
@@ -120,7 +126,7 @@ function eventsOf(reader: LogReader, records: readonly Pick<LogRecord, 'seq' | '
     return bytes.length;
   };
   const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
-  return interleaved(prefixes, { bytes, copy }, seqsIn(records.map(({ seq }) => seq)));
+  return interleaved(prefixes, { bytes, copy }, seqsIn(records.map(({ seq }) => seq)), scratch);
 }
 
 /** The JSON of the entries that are to be formatted. */
@@ -132,9 +138,15 @@ interface EntrySource {
 }
 
 /** Builds one event from each prefix (`id: …\ndata: `) and its entry, and ends it with an empty line. */
-function interleaved(prefixes: readonly string[], entries: EntrySource, seqAt: EntryText['seqAt']): EventChunk {
+function interleaved(
+  prefixes: readonly string[],
+  entries: EntrySource,
+  seqAt: EntryText['seqAt'],
+  scratch?: Scratch,
+): EventChunk {
   const size = prefixes.reduce((sum, { length }) => sum + length + 2, entries.bytes);
-  const events = Buffer.allocUnsafe(size);
+  const lender = size > SLICE_BYTES ? scratch : undefined;
+  const events = lender?.allocate(size) ?? Buffer.allocUnsafe(size);
   const starts: number[] = [];
   const ends: number[] = [];
   let end = 0;
@@ -149,7 +161,7 @@ function interleaved(prefixes: readonly string[], entries: EntrySource, seqAt: E
   const count = prefixes.length;
   const last = count === 0 ? 0 : seqAt(count - 1);
   // A small event can wait long for a stalled reader, and must not keep a block of Node's pool alive.
-  const { buffer, byteOffset } = ownBytes(events);
+  const { buffer, byteOffset } = lender === undefined ? ownBytes(events) : events;
   return {
     bytes: Buffer.from(buffer, byteOffset, size),
     starts,
@@ -159,6 +171,7 @@ function interleaved(prefixes: readonly string[], entries: EntrySource, seqAt: E
     seqAt,
     count,
     last,
+    release: lender?.release,
   };
 }
 

@@ -66,7 +66,6 @@ export function densityOf({ entries, bytes }: Slice): Density {
 
 /** The scans of one node. */
 export class Slices {
-  private readonly scratch = new Scratch();
   private head = 0;
   private appendedAtMs = Number.NEGATIVE_INFINITY;
   /** The decoding time and size of the last slice, until a pause is booked for it. */
@@ -80,8 +79,11 @@ export class Slices {
    * Reads a slice into a reused buffer, and passes it to `use`. That is cheaper than `read`, but the slice's
    * bytes are valid only during the call of `use`.
    */
-  look<Result>(scan: EntryScan, use: (slice: Slice) => Result): Promise<Result> {
-    return this.scratch.lend(async (allocate) => use(await this.read(scan, { allocate })));
+  async look<Result>(scan: EntryScan, use: (slice: Slice) => Result): Promise<Result> {
+    const { allocate, release } = new Scratch();
+    const result = use(await this.read(scan, { allocate }));
+    release();
+    return result;
   }
 
   /** Reads and decodes the first slice of the scan. Rejects with a `StorageError`. */

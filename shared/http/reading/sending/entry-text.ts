@@ -30,6 +30,8 @@ export interface EntryText {
   readonly escapes: boolean;
   /** Returns the seq of the entry with this number, which counts from 0. */
   readonly seqAt: (at: number) => number;
+  /** Returns `bytes` to the reused buffers (../limits/scratch.ts). Only a text of several slices may have it. */
+  readonly release?: (() => void) | undefined;
 }
 
 /** The part of an entry that has not been sent. */
@@ -98,8 +100,10 @@ export async function sendText(text: EntryText, sending: Sending, options: TextO
     const last = partitionPoint(0, ends.length, (at) => (ends[at] as number) < end);
     const isSplit = ends[last] !== sent;
     onSlice?.(last + 1, isSplit);
-    if (sent === bytes.length || !(await outlet.isPrompt(aheadBytes)) || !sending.mayContinue())
-      return { count: last + 1, remainder: isSplit ? remainderOf(text, last, sent) : null };
+    if (sent < bytes.length && (await outlet.isPrompt(aheadBytes)) && sending.mayContinue()) continue;
+    const remainder = isSplit ? remainderOf(text, last, sent) : null;
+    text.release?.();
+    return { count: last + 1, remainder };
   }
 }
 

@@ -4,7 +4,9 @@
  * read again from its scan.
  */
 import type { SlicedBody } from '#http/sliced-response';
+import { SLICE_BYTES } from '../limits/chunks';
 import type { Read } from '../limits/reads';
+import { Scratch } from '../limits/scratch';
 import type { LogReader } from '../log-reader';
 import { type EntryScan, lookupsOf, readChunk, scanAfter } from '../scan';
 import { type EntryText, type Remainder, type Sending, sendRemainder, sendText } from './entry-text';
@@ -93,11 +95,17 @@ export async function readText(
   // A filter may have to scan for its next matches. That scan queues its own steps (../limits/reads.ts), and
   // steps must not be nested. So it runs before the step below.
   const selected = scan.select && (await scan.select(scan)).slice(0, lookupsOf(scan));
+  const { allocate, release } = new Scratch();
   const { bytes, seqAt } = await read.step(
-    () => readChunk(reader, scan, { maxBytes: read.chunkBytes, separator: LINE_FEED, selected }),
+    () => readChunk(reader, scan, { maxBytes: read.chunkBytes, separator: LINE_FEED, selected, allocate }),
     (chunk) => chunk.bytes.length,
   );
-  return bytes.length === 0 ? null : framed(bytes, framing, { seqAt, limit: scan.limit });
+  const chunk = { seqAt, limit: scan.limit };
+  if (bytes.length > SLICE_BYTES) return { ...framed(bytes, framing, chunk), release };
+  // One slice is written without a further copy, and may wait for the client.
+  const own = Buffer.from(bytes);
+  release();
+  return own.length === 0 ? null : framed(own, framing, chunk);
 }
 
 /**

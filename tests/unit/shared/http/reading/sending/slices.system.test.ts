@@ -194,3 +194,18 @@ test.each([
   });
   expect(await brokenResponse(path, ARRAY)).not.toContain('}]');
 });
+
+test('concurrent filtered tails reuse buffers, and each gets its own entries', async () => {
+  jest.spyOn(Outlet.prototype, 'isPrompt').mockImplementation(async function () {
+    await Promise.all([this.whenTaken(), new Promise(setImmediate)]);
+    return true;
+  });
+  const tenants = [...'abcdef'];
+  for (let round = 0; round < 4; round += 1)
+    log.append(...tenants.map((tenant) => ({ stream: `${tenant}.1`, message: tenant.repeat(300_000) })));
+  const tail = async (tenant) => {
+    const response = await fetch(`${service.url}/messages?prefix=${tenant}.&limit=4`, { headers: { Accept: EVENTS } });
+    return entriesIn(await response.text(), EVENTS).map(({ message }) => [...new Set(message)].join(''));
+  };
+  expect(await Promise.all(tenants.map(tail))).toEqual(tenants.map((tenant) => Array(4).fill(tenant)));
+});
