@@ -17,6 +17,7 @@ import type { LogRecord } from '#protocol/record';
 import type { StoreKind } from '#protocol/store-kind';
 import type { StreamLookups } from '#protocol/stream-index';
 import type { ConsumerNames } from './consumer-names';
+import type { FilterLookup } from './filter-lookup';
 
 /** The limits of a read. The read stops at the first limit that it reaches. */
 export interface ReadLimits {
@@ -177,6 +178,8 @@ export interface LogStore extends StreamLookups {
    * The names of the log's consumers. Like the stream lookups, they include records that are not durable yet.
    */
   readonly consumers: ConsumerNames;
+  /** The index of prefixes, types and headers. It follows the log only if the store was opened to keep it. */
+  readonly filters: FilterLookup;
   /** The index of the last durable record. */
   readonly durableIndex: number;
   /** The index of the last record that was dropped from the beginning of the log, or 0 if none was. */

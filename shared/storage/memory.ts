@@ -17,6 +17,7 @@ import { StreamIndex, type StreamRange } from '#protocol/stream-index';
 import { ConsumerNames } from './consumer-names';
 import { type LogBase, NO_BASE } from './disk/format/base';
 import { encodeGroup, FrameKind } from './disk/format/frame';
+import { FilterIndex } from './disk/indexes/filters/filter-index';
 import type { Found } from './disk/indexes/runs/postings';
 import { messageHashOf, textHashOf } from './disk/indexes/text-hash';
 import { copyOfPart, joinEntries, withinLimits } from './disk/segments/reading/tail-cache';
@@ -92,6 +93,11 @@ export class MemoryLogStore implements LogStore {
     first: Math.max(this.outline.firstSeqAt(this.hardState.commit), this.outline.seqAt(this.baseIndex) + 1),
     purge: this.outline.purgeAt(this.hardState.commit),
   }));
+  readonly filters: FilterIndex = new FilterIndex({
+    store: this,
+    outline: this.outline,
+    stableIndex: () => this.durableIndex,
+  });
   private closed = false;
 
   /** @param kept the state of a closed store of this process. By default the store is new and empty. */
@@ -206,6 +212,7 @@ export class MemoryLogStore implements LogStore {
     this.running.length = this.records.length;
     this.streams.truncateAfter(index);
     this.outline.truncateAfter(index);
+    this.filters.truncateAfter(this.outline.lastSeq);
   }
 
   async dropUpTo(index: number): Promise<void> {
@@ -220,6 +227,7 @@ export class MemoryLogStore implements LogStore {
     this.consumers.purgeBelow(this.outline.purgeAt(this.hardState.commit));
     this.records.splice(0, count);
     this.running.splice(0, count);
+    await this.filters.purgeUpTo(this.outline.seqAt(index));
   }
 
   /** Does nothing, because this store never sets records aside. */
@@ -354,6 +362,7 @@ export class MemoryLogStore implements LogStore {
 
   async close(): Promise<void> {
     this.closed = true;
+    await this.filters.close();
   }
 
   private checkOpen(): void {

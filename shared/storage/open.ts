@@ -1,7 +1,7 @@
 /**
  * Opens the log store that the settings ask for, on disk or in memory. Nodes and `rlog restore` get their
  * store here. For a disk store, this file also takes the folder's lock, watches the free space and runs the
- * scrub.
+ * scrub. It starts the work of the filter index for both kinds.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,6 +9,7 @@ import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import type { LogEvent } from '#protocol/log-events';
 import type { StoreKind } from '#protocol/store-kind';
+import { keepIndexing } from './disk/indexes/filters/keep-indexing';
 import { ballastIn } from './disk/io/ballast';
 import { makeSpaceToOpen, UNLIMITED, watchDiskSpace } from './disk/io/disk-space';
 import { errorCode, nodeFileSystem } from './disk/io/file-system';
@@ -47,6 +48,8 @@ interface LogStoreOptions {
   readonly isRestore?: boolean;
   /** Called between chunks while a long log is verified. */
   readonly onProgress?: (progress: ScanProgress) => void;
+  /** If true, the store keeps its filter index up to date, in the background. */
+  readonly keepsFilterIndex?: boolean;
   /** The rate at which the scrub reads. If it is 0 or absent, there is no scrub. */
   readonly scrubBytesPerSecond?: number;
   /** The pause between two passes of the scrub. The default is `SCRUB_RETRY_MS`. */
@@ -99,7 +102,7 @@ interface OpenReport {
 }
 
 interface Opened {
-  readonly store: LogStore;
+  readonly store: DiskLogStore | MemoryLogStore;
   readonly report: Omit<OpenReport, 'elapsedMs'>;
 }
 
@@ -176,6 +179,7 @@ export async function openLogStore(options: LogStoreOptions): Promise<{ store: L
   const start = performance.now();
   try {
     const { store, report } = await OPENERS[options.kind](options);
+    if (options.keepsFilterIndex) void keepIndexing(store.filters, options.onDamage);
     return { store, report: { ...report, elapsedMs: Math.round(performance.now() - start) } };
   } catch (cause) {
     if (cause instanceof ForeignStoreError) throw cause;

@@ -113,6 +113,7 @@ export class StoreOpener {
         if (!isReplaced) this.user?.onDamage(error);
       },
       onRepair: (event, facts) => logEvent(this.logger, event === 'store.repaired' ? 'warn' : 'error', event, facts),
+      keepsFilterIndex: true,
       scrubBytesPerSecond: settings.scrubBytesPerSecond,
       scrubIntervalMs: settings.scrubIntervalMs,
       freeBytesMin: settings.diskFreeBytesMin,

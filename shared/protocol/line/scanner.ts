@@ -150,7 +150,45 @@ export function scanHeader(bytes: Uint8Array, start: number, name: string): stri
   return line.skip(KEYS.message) ? value : null;
 }
 
-function beforeHeaders(bytes: Uint8Array, start: number): Cursor {
+/**
+ * Finds the JSON of the members that filters compare, in the valid line at offset `start`. It stores their
+ * starts and ends in `spans`: the stream, the type, and each header with its name. An absent stream or type
+ * has an empty span.
+ *
+ * Returns the number of stored offsets. Returns 0 if the line does not begin as writer.ts encodes it, if it
+ * has a position, or if those members contain an escape, with which equal values can have different bytes.
+ */
+export function scanSpans(bytes: Uint8Array, start: number, spans: number[]): number {
+  const line = beforeStream(bytes, start);
+  const first = line.at;
+  const hasStream = line.skip(KEYS.stream);
+  spans[0] = line.at;
+  if (hasStream) line.skipString();
+  spans[1] = line.at;
+  if (line.skip(KEYS.version)) line.count();
+  const hasType = line.skip(KEYS.type);
+  spans[2] = line.at;
+  if (hasType) line.skipString();
+  spans[3] = line.at;
+  let length = 4;
+  if (line.skip(KEYS.headers)) {
+    for (let opener = OPEN_OBJECT; line.at !== FAILED && bytes[line.at] !== CLOSE_OBJECT; opener = COMMA) {
+      line.expect(opener);
+      spans[length++] = line.at;
+      line.skipString();
+      line.expect(COLON);
+      line.skipString();
+      spans[length++] = line.at;
+    }
+    line.expect(CLOSE_OBJECT);
+  }
+  const end = line.at;
+  if (!line.skip(KEYS.message)) return 0;
+  for (let at = first; at < end; at += 1) if (bytes[at] === BACKSLASH) return 0;
+  return length;
+}
+
+function beforeStream(bytes: Uint8Array, start: number): Cursor {
   const line = new Cursor(bytes);
   line.at = start;
   line.after(KEYS.seq).count();
@@ -158,6 +196,11 @@ function beforeHeaders(bytes: Uint8Array, start: number): Cursor {
   line.after(KEYS.id).skipString();
   line.after(KEYS.ts).skipString();
   if (line.skip(KEYS.part)) line.part();
+  return line;
+}
+
+function beforeHeaders(bytes: Uint8Array, start: number): Cursor {
+  const line = beforeStream(bytes, start);
   if (line.skip(KEYS.stream)) line.skipString();
   if (line.skip(KEYS.version)) line.count();
   if (line.skip(KEYS.type)) line.skipString();

@@ -252,6 +252,7 @@ async function recoverStore(
   await store.repairHeaders(segments.filter(({ lacksHeader }) => lacksHeader));
   // This waits only for the repairs that need no other node. The store may still have holes afterwards.
   await store.repaired();
+  await store.filters.load();
   return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }
 

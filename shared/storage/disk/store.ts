@@ -69,6 +69,8 @@ import { checkExtends } from '../store-identity';
 import type { StoreFiles } from './format/files';
 import { probeDisk } from './format/probe';
 import type { Segment } from './format/segment';
+import { FilterIndex } from './indexes/filters/filter-index';
+import { PartFiles } from './indexes/filters/part-files';
 import { messageHashOf } from './indexes/text-hash';
 import type { DiskSpace } from './io/disk-space';
 import type { Gatherer } from './io/gathering/gatherer';
@@ -127,6 +129,7 @@ export class DiskLogStore implements LogStore {
   readonly storeId: string;
   readonly opened: LogOutline;
   readonly consumers: ConsumerNames;
+  readonly filters: FilterIndex;
   mayBootstrap: boolean;
   scrubbedAt: number | null = null;
   scrubSource?: ScrubSource;
@@ -170,13 +173,23 @@ export class DiskLogStore implements LogStore {
     this.holes = holes;
     this.writer = writer;
     this.changes = changes;
-    this.appending = new Appending({ ...parts, writer, cache, invalidateReads }, changes);
+    const filters = new FilterIndex({
+      store: this,
+      outline: parts.outline,
+      stableIndex: () => writer.stableIndex,
+      files: new PartFiles(parts.location, parts.lock),
+      space: parts.space,
+      onUnusable: (what) => parts.report('store.repaired', { what }),
+    });
+    this.filters = filters;
+    this.appending = new Appending({ ...parts, writer, cache, filters, invalidateReads }, changes);
     const { flushableIndex } = this.appending;
     this.reads = new StoreReads({ ...parts, holes, cache, checkOpen: () => changes.checkOpen() });
     this.snapshots = new Snapshots({ ...parts, flushableIndex, checksumAt, isClosing });
     this.dropping = new Dropping({
       ...parts,
       holes,
+      filters,
       flushableIndex,
       makeCheckpoint: () => this.appending.makeCheckpoint(),
       changeSmallFiles: (fails, change) => changes.changeSmallFiles(fails, change),
@@ -486,6 +499,7 @@ export class DiskLogStore implements LogStore {
 
   private async closeAll(): Promise<void> {
     await this.dropping.settled();
+    await this.filters.close();
     await this.parts.setAside.settled();
     await this.writer.drain();
     await this.changes.settled();

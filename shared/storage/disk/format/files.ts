@@ -49,6 +49,8 @@ export const CHECKPOINT = 'checkpoint.json';
 /** The subfolders of the id index and the stream index. */
 export const IDS = 'ids';
 export const STREAMS = 'streams';
+/** The subfolder of the filter index. */
+export const FILTERS = 'filters';
 
 /** The folder of a store, and the file system that it is on. */
 export interface StoreLocation {

@@ -7,6 +7,7 @@
 import type { LogRecord } from '#protocol/record';
 import { takeRecords } from '#storage/record-kind';
 import type { Checkpoint } from '../indexes/checkpoint';
+import type { FilterIndex } from '../indexes/filters/filter-index';
 import { IndexBacklog } from '../indexes/index-backlog';
 import type { TailCache } from '../segments/reading/tail-cache';
 import type { GroupWriter } from '../segments/writer';
@@ -16,6 +17,7 @@ import type { StoreChanges } from './changes';
 interface AppendingParts extends StoreParts {
   readonly writer: GroupWriter;
   readonly cache: TailCache;
+  readonly filters: FilterIndex;
   readonly invalidateReads: () => void;
 }
 
@@ -60,6 +62,7 @@ export class Appending {
     this.parts.cache.truncateAfter(index);
     this.backlog.truncateAfter(index);
     this.parts.indexes.truncateAfter(index);
+    this.parts.filters.truncateAfter(this.parts.outline.lastSeq);
   }
 
   /**

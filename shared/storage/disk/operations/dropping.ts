@@ -12,6 +12,7 @@ import { keepDroppedConsumers } from '../format/dropped-consumers';
 import { SPACING_BYTES_MAX } from '../format/read-points';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
 import type { Checkpoint } from '../indexes/checkpoint';
+import type { FilterIndex } from '../indexes/filters/filter-index';
 import { forgottenIndexOf } from '../indexes/indexes';
 import { hasFiller } from '../io/bad-sectors';
 import type { Holes } from '../repair/holes';
@@ -26,6 +27,7 @@ const PIECE_BYTES = 4 * 1024 * 1024;
 
 interface DroppingParts extends StoreParts {
   readonly holes: Holes;
+  readonly filters: FilterIndex;
   /** A replacement for `PIECE_BYTES`, for tests. */
   readonly splitBytes: number | undefined;
   /** Returns the index up to which the indexes may be flushed. */
@@ -96,6 +98,7 @@ export class Dropping {
 
   private async dropExactly(index: number): Promise<void> {
     const { log, outline, files, indexes, setAside, changeSmallFiles } = this.parts;
+    await this.parts.filters.purgeUpTo(outline.seqAt(index));
     // Only an operator's purge erases the names of consumers.
     this.hasPurgedNames = indexes.consumers.purgeBelow(outline.purgeAt(files.hardState.commit)) || this.hasPurgedNames;
     if (this.hasPurgedNames) {

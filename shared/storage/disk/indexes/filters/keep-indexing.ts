@@ -1,0 +1,62 @@
+/** Runs the work of a filter index in the background, at a pace that leaves the node to its appends. */
+import { setTimeout as delay, setImmediate as yieldTurn } from 'node:timers/promises';
+import { TrimmedError } from '#storage/log-store';
+import { isDamage, isRepairing } from '#storage/storage-fault';
+import { BATCH_ENTRIES, type FilterIndex } from './filter-index';
+
+/** New entries are indexed after this time, so a query has to scan only a few. */
+const WAIT_MS = 50;
+/** The wait while the log does not grow. */
+const IDLE_MS = 200;
+/**
+ * If the log grows by more entries than this during one wait, the index waits longer for a full batch. Small
+ * parts would have to be merged more often.
+ */
+const BULK_ENTRIES = 500;
+/** The longest wait for a full batch. It is also the wait while the disk is short of space. */
+const LONG_WAIT_MS = 1_000;
+const RETRY_MS = 10_000;
+/** While the log grows, the index rests this many times as long as it has worked. */
+const REST_FACTOR = 2;
+/** A timer costs more than shorter rests are worth, and longer ones would let the index fall behind. */
+const REST_MS = { min: 4, max: 20 };
+
+/**
+ * Keeps the index up to date until it is closed. Never rejects.
+ * @param onDamage is called if the log has corruption that only a reopen can repair
+ */
+export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknown) => void): Promise<void> {
+  const sleep = (ms: number) => delay(ms, undefined, { ref: false, signal: index.closed }).catch(() => undefined);
+  let seenSeq = index.lastSeq;
+  /** Returns the number of entries by which the log has grown since the last call. */
+  const growth = (): number => {
+    const before = seenSeq;
+    seenSeq = index.lastSeq;
+    return seenSeq - before;
+  };
+  let restedAtMs = performance.now();
+  const pause = async (): Promise<void> => {
+    const restMs = Math.min(REST_FACTOR * (performance.now() - restedAtMs), REST_MS.max);
+    if (restMs < REST_MS.min) return;
+    await (growth() > 0 ? sleep(restMs) : yieldTurn());
+    restedAtMs = performance.now();
+  };
+  while (!index.closed.aborted) {
+    const startSeq = index.lastSeq;
+    restedAtMs = performance.now();
+    const waitMs = await index.advance(pause).then(
+      (hasMore) => (hasMore ? 0 : index.status.obstacle === undefined ? WAIT_MS : LONG_WAIT_MS),
+      (error: unknown) => {
+        if (isDamage(error)) onDamage?.(error);
+        // The next attempt leaves out the entries that were dropped, or that have turned out to be a hole.
+        return error instanceof TrimmedError || isRepairing(error) ? WAIT_MS : RETRY_MS;
+      },
+    );
+    if (waitMs === 0) continue;
+    const endMs = performance.now() + LONG_WAIT_MS;
+    await sleep(waitMs);
+    if (index.lastSeq === startSeq) await sleep(IDLE_MS - WAIT_MS);
+    while (growth() > BULK_ENTRIES && index.status.pendingEntries < BATCH_ENTRIES && performance.now() < endMs)
+      await sleep(WAIT_MS);
+  }
+}
