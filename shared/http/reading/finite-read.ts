@@ -163,7 +163,7 @@ async function selectMatches(
   { query, filter, position, window, isIntact }: View & { readonly filter: EntryFilter },
   { reader, reads, slices, stopping }: PageParts,
 ): Promise<Selection | null> {
-  const search = { slices, filter, read: reads.of(ctx), mayContinue: isIntact };
+  const search = { reader, slices, filter, read: reads.of(ctx), mayContinue: isIntact };
   // A shutdown ends the counting of the matches, but not the search that continues while the body is sent.
   const counting = { ...search, mayContinue: () => search.mayContinue() && !stopping.aborted };
   const limit = query.limit ?? Number.POSITIVE_INFINITY;

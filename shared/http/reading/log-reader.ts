@@ -9,6 +9,7 @@ import type { LogRecord } from '#protocol/record';
 import type { LogShape } from '#protocol/resume-token';
 import type { ReadWindow, StreamLookup } from '#protocol/stream-lookup';
 import type { ConsumerNames } from '#storage/consumer-names';
+import type { FilterLookup } from '#storage/filter-lookup';
 import type { EntryBytes, ReadLimits } from '#storage/log-store';
 import type { Staleness } from './staleness';
 
@@ -119,6 +120,9 @@ export interface LogReader {
    * the log.
    */
   readonly streams: StreamLookup;
+
+  /** The filter index. Only filters/narrowing.ts asks it. A reader without one is scanned. */
+  readonly filters?: FilterLookup;
 
   /** A counter that rises with each read that the disk completes. See `LogStore.readCount`. */
   readonly readCount: number;

@@ -23,6 +23,11 @@ export interface EntryScan extends StreamRange {
   readonly select?: (rest: EntryScan) => Promise<readonly number[]>;
 }
 
+/** Returns the descending scan of all entries in a range of seqs. */
+export function backwards({ from, to }: Pick<StreamRange, 'from' | 'to'>): EntryScan {
+  return { stream: null, from, to, limit: to - from + 1, order: 'desc' };
+}
+
 /** The first entries of a scan. */
 export interface Chunk {
   readonly bytes: Uint8Array;

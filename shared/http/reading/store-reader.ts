@@ -6,6 +6,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { StreamLookup, type StreamSource } from '#protocol/stream-lookup';
 import type { ConsumerNames } from '#storage/consumer-names';
+import type { FilterLookup } from '#storage/filter-lookup';
 import { type EntryBytes, type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { ProblemError } from '../problem';
 import type { ForeignLog, LogReader, ReaderPosition, ReadRange } from './log-reader';
@@ -54,6 +55,10 @@ export class StoreReader implements LogReader {
 
   get consumers(): ConsumerNames {
     return this.store.consumers;
+  }
+
+  get filters(): FilterLookup {
+    return this.store.filters;
   }
 
   get readCount(): number {

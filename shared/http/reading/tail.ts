@@ -7,7 +7,7 @@
  * Each tail runs at its client's pace: the next chunk is read when the connection has taken the previous one.
  * Tails at the same position, such as all tails at the head, share a chunk, which is read and formatted only
  * once. Filtered tails share a *slice* instead: a chunk of decoded entries, from which each takes its
- * matches.
+ * matches. A filtered tail that catches up reads only what the filter index proposes.
  */
 import type { Context } from 'koa';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -30,6 +30,7 @@ import {
   staleComment,
 } from './events';
 import { ignoresTrim } from './filters/filter';
+import { readNarrowed } from './filters/narrowing';
 import type { Progress } from './filters/progress';
 import { type Slice, type SliceEntry, Slices } from './filters/slices';
 import type { Reads } from './limits/reads';
@@ -46,6 +47,11 @@ import { Tail, type TailQuery, type Wanted } from './tail-connection';
 const KEEP_ALIVE_MS = 2_000;
 /** The number of recent chunks, and of recent slices, that are cached for tails which are slightly behind. */
 const CHUNKS_KEPT = 4;
+/**
+ * A tail that is at most this many entries behind does not ask the filter index. One slice that all tails at
+ * the head share is cheaper than a lookup for each.
+ */
+const SHARED_ENTRIES_MAX = 256;
 
 /** Content type of server-sent events. Without the charset, Python's requests decodes them as Latin-1. */
 export const EVENT_STREAM = 'text/event-stream; charset=utf-8';
@@ -192,7 +198,11 @@ export class EntryTails {
     const early = query.early && scan.from < query.early.below ? query.early : null;
     if (filter === null && fromVersion === null && early === null)
       return this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) }, read.chunkBytes);
-    const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan, { maxBytes: read.chunkBytes }));
+    const maxBytes = read.chunkBytes;
+    const readAll = (all: EntryScan) => shared(this.recentSlices, all, () => this.slices.read(all, { maxBytes }));
+    const slice = await (filter === null || scan.limit <= SHARED_ENTRIES_MAX
+      ? readAll(scan)
+      : readNarrowed(this.options.reader, scan, { selector: filter.selector, showsInput: true, maxBytes, readAll }));
     const isMatch = (line: SliceEntry): boolean =>
       (line.fields.version ?? 0) >= (fromVersion ?? 0) &&
       (early === null || line.fields.seq >= early.below || timeOf(line, slice) >= early.ms) &&

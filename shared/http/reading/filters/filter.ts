@@ -1,10 +1,13 @@
 /** Combines the filters of a query into one test. */
+import type { Selector } from '#storage/filter-lookup';
 import type { ReaderPosition } from '../log-reader';
 import { type EntryTest, FILTER_NAMES, FILTERS, type FilterName, type FilterValues } from './table';
 
 export interface EntryFilter {
   /** Whether an entry passes every filter. */
   readonly matches: EntryTest;
+  /** The part of the filter that the filter index serves. */
+  readonly selector: Selector;
   /** Whether the query has `positions=false`, which omits the positions and fences of consumers. */
   readonly omitsBookkeeping: boolean;
 }
@@ -13,7 +16,11 @@ export interface EntryFilter {
 export function filterOf(query: FilterValues): EntryFilter | null {
   const tests = FILTER_NAMES.map((name) => testOf(name, query)).filter((test) => test !== null);
   if (tests.length === 0) return null;
-  return { matches: (line, bytes) => tests.every((test) => test(line, bytes)), omitsBookkeeping: !query.positions };
+  return {
+    matches: (line, bytes) => tests.every((test) => test(line, bytes)),
+    selector: { prefixes: query.prefix, types: query.type, headers: query.header },
+    omitsBookkeeping: !query.positions,
+  };
 }
 
 function testOf<Name extends FilterName>(name: Name, query: FilterValues): EntryTest | null {

@@ -6,9 +6,11 @@
  */
 import type { Page } from '#protocol/stream-lookup';
 import type { Read } from '../limits/reads';
+import type { LogReader } from '../log-reader';
 import { type EntryScan, scanAfter } from '../scan';
 import type { EntryFilter } from './filter';
-import type { Slice, Slices } from './slices';
+import { type NarrowedSlice, readNarrowed } from './narrowing';
+import type { Slices } from './slices';
 
 /** The maximum number of seqs that one read remembers. They take about half of `CHUNK_BYTES` in memory. */
 const KNOWN_MAX = 16_384;
@@ -18,6 +20,7 @@ const PARTIAL_MS_MAX = 250;
 const PARTIAL_BYTES_MAX = 1024 * 1024;
 
 interface Search {
+  readonly reader: LogReader;
   readonly slices: Slices;
   readonly filter: EntryFilter;
   readonly read: Read;
@@ -51,6 +54,8 @@ interface Finding {
   last: number;
   /** The total size of the matches. */
   bytes: number;
+  /** The number of entries that were read and did not match. */
+  misses: number;
   rest: EntryScan;
 }
 
@@ -61,40 +66,57 @@ interface Finding {
  */
 export async function findMatches(scan: EntryScan, search: Search, bounds: Bounds): Promise<Found | null> {
   const deadlineMs = performance.now() + PARTIAL_MS_MAX;
-  const found: Finding = { count: 0, known: [], last: 0, bytes: 0, rest: scan };
+  const found: Finding = { count: 0, known: [], last: 0, bytes: 0, misses: 0, rest: scan };
   while (found.rest.limit > 0) {
-    const readBytes = await search.read.step(
-      () => search.slices.look(found.rest, (slice) => addMatches(found, slice, search.filter, bounds.limit)),
+    const { count, rest } = found;
+    await search.read.step(
+      () => scanSlice(found, search, bounds.limit),
       (bytes) => bytes,
     );
-    if (readBytes === 0 || !search.mayContinue()) return null;
+    const areEntriesGone = found.rest === rest;
+    if (areEntriesGone || !search.mayContinue()) return null;
     const isPartialPageOver =
       bounds.isPartial && (found.bytes >= PARTIAL_BYTES_MAX || search.read.isPageOver(deadlineMs));
     if (found.count === bounds.limit || found.rest.limit === 0 || isPartialPageOver) break;
-    await search.slices.pause();
+    await search.slices.pause(found.count - count);
   }
   return found;
 }
 
 /**
- * Adds the matches in the next slice to `found`. Returns the size of the slice, which is 0 if its entries are
- * gone.
+ * Adds the matches in the next slice to `found`, which stays unchanged if the entries are gone. Resolves with
+ * the size of the slice.
  */
-function addMatches(found: Finding, slice: Slice, filter: EntryFilter, limit: number): number {
-  const scanned = { count: 0, last: 0 };
+function scanSlice(found: Finding, { reader, slices, filter }: Search, limit: number): Promise<number> {
+  // After misses, more entries are read than matches are wanted. A low limit could otherwise take a step for
+  // each entry.
+  const count = limit - found.count + found.misses;
+  return slices.lend(async (readAll) => {
+    const slice = await readNarrowed(reader, found.rest, { selector: filter.selector, count, readAll });
+    if (slice.reached > 0) addMatches(found, slice, filter, limit);
+    return slice.bytes.length;
+  });
+}
+
+function addMatches(found: Finding, slice: NarrowedSlice, filter: EntryFilter, limit: number): void {
+  let examined = 0;
   for (const line of slice.entries) {
     const { fields, start, end } = line;
-    scanned.count += 1;
-    scanned.last = fields.seq;
-    if (!filter.matches(line, slice.bytes)) continue;
+    examined += 1;
+    if (!filter.matches(line, slice.bytes)) {
+      found.misses += 1;
+      continue;
+    }
     if (found.count < KNOWN_MAX) found.known.push(fields.seq);
     found.count += 1;
     found.last = fields.seq;
     found.bytes += end - start;
     if (found.count === limit) break;
   }
-  found.rest = scanAfter(found.rest, scanned);
-  return slice.bytes.length;
+  const { stream, from, to, order } = found.rest;
+  const last = found.count === limit ? found.last : slice.reached;
+  const passed = order === 'asc' ? last - from + 1 : to - last + 1;
+  found.rest = scanAfter(found.rest, { count: stream === null ? passed : examined, last });
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Reads the log in *slices*, and paces the scans that do so. A slice is one chunk of entries with their
- * fields decoded. Filtered reads, `GET /streams` and `GET /consumers` need such scans, because no index
- * serves them.
+ * fields decoded. Filtered reads, `GET /streams` and `GET /consumers` scan whatever the filter index does not
+ * narrow (narrowing.ts).
  *
  * While entries are being appended, all scans of a node together get only a small share of its time. A scan
  * that has read a slice waits until a time that all scans share (`readyAtMs`). Each slice *books* a pause: it
@@ -14,7 +14,7 @@ import { entryWithoutHeadersOf } from '#protocol/record';
 import { CHUNK_BYTES } from '../limits/chunks';
 import { Scratch } from '../limits/scratch';
 import type { LogReader, ReadRange } from '../log-reader';
-import { type EntryScan, readChunk } from '../scan';
+import { backwards, type EntryScan, readChunk } from '../scan';
 
 const LINE_FEED = 0x0a;
 /**
@@ -64,6 +64,24 @@ export function densityOf({ entries, bytes }: Slice): Density {
   return { entries: entries.length, bytes: bytes.length };
 }
 
+interface SliceOptions extends Pick<ReadRange, 'allocate'> {
+  readonly maxBytes?: number | undefined;
+  /** The seqs to read instead of all those of the scan. */
+  readonly selected?: readonly number[];
+}
+
+/** Reads and decodes the first slice of the scan, and books no pause. Rejects with a `StorageError`. */
+export async function readSlice(reader: LogReader, scan: EntryScan, options: SliceOptions = {}): Promise<Slice> {
+  const bytes = await linesOf(reader, scan, options);
+  return { bytes, entries: entriesIn(bytes) };
+}
+
+async function linesOf(reader: LogReader, scan: EntryScan, options: SliceOptions): Promise<Buffer> {
+  const { maxBytes = CHUNK_BYTES } = options;
+  const { bytes } = await readChunk(reader, scan, { ...options, maxBytes, separator: LINE_FEED });
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** The scans of one node. */
 export class Slices {
   private head = 0;
@@ -76,21 +94,21 @@ export class Slices {
   constructor(private readonly reader: LogReader) {}
 
   /**
-   * Reads a slice into a reused buffer, and passes it to `use`. That is cheaper than `read`, but the slice's
-   * bytes are valid only during the call of `use`.
+   * Calls `use` with a function that reads slices into reused buffers. That is cheaper than `read`, but their
+   * bytes are valid only until `use` has resolved.
    */
-  async look<Result>(scan: EntryScan, use: (slice: Slice) => Result): Promise<Result> {
+  async lend<Result>(use: (read: (scan: EntryScan) => Promise<Slice>) => Promise<Result>): Promise<Result> {
     const { allocate, release } = new Scratch();
-    const result = use(await this.read(scan, { allocate }));
+    const result = await use((scan) => this.read(scan, { allocate }));
     release();
     return result;
   }
 
   /** Reads and decodes the first slice of the scan. Rejects with a `StorageError`. */
-  async read(scan: EntryScan, limits: Partial<Pick<ReadRange, 'maxBytes' | 'allocate'>> = {}): Promise<Slice> {
-    const { bytes } = await readChunk(this.reader, scan, { maxBytes: CHUNK_BYTES, ...limits, separator: LINE_FEED });
+  async read(scan: EntryScan, options: SliceOptions = {}): Promise<Slice> {
+    const bytes = await linesOf(this.reader, scan, options);
     const startMs = performance.now();
-    const entries = entriesIn(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+    const entries = entriesIn(bytes);
     const nowMs = performance.now();
     const { head } = this.reader.position();
     if (head !== this.head) this.appendedAtMs = nowMs;
@@ -106,12 +124,12 @@ export class Slices {
    * and reads that range forwards. It reads backwards if there is no estimate or the range does not fit.
    */
   async readBack({ from, to }: { readonly from: number; readonly to: number }, previous?: Density): Promise<Slice> {
-    const all = { stream: null, from, to, limit: to - from + 1 };
+    const all = backwards({ from, to });
     const fitting = previous?.entries ? (FILL * CHUNK_BYTES * previous.entries) / previous.bytes : 0;
     const limit = Math.min(all.limit, Math.floor(fitting));
     const range = limit > 1 ? await this.read({ ...all, from: to - limit + 1, limit, order: 'asc' }) : null;
     if (range?.entries.length === limit) return { bytes: range.bytes, entries: range.entries.toReversed() };
-    return this.read({ ...all, order: 'desc' });
+    return this.read(all);
   }
 
   /** Adds the time that the caller has spent on the last slice's entries to the cost of that slice. */

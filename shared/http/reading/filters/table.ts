@@ -1,5 +1,5 @@
 /**
- * Defines the filters of `GET /messages`: the parameters that no index serves. Each filter is a row of the
+ * Defines the filters of `GET /messages`, by which each entry is tested. Each filter is a row of the
  * table `ROWS`. A row declares its parameter together with its test, so the query cannot accept a filter that
  * is not applied.
  */

@@ -4,16 +4,22 @@
  *
  * The commit minus the position would overstate the backlog. It includes the entries that the consumer
  * filters out, and *bookkeeping* (the positions and fences of consumers). The entries after the position are
- * therefore read. One measurement reads only a bounded part, and the next measurement continues from there.
+ * therefore read, unless the filter index rules them out. One measurement reads only a bounded part, and the next measurement continues from there.
  * Until an entry has been read, it counts as input.
  */
 import { isBookkeeping, isRetirement } from '#protocol/bookkeeping';
-import { type ConsumerInput, consumerInputIn, type DeclaredInput, isInputOf } from '#protocol/consumer-input';
+import {
+  type ConsumerInput,
+  consumerInputIn,
+  type DeclaredInput,
+  isInputOf,
+  prefixesOf,
+} from '#protocol/consumer-input';
 import type { Identity } from '#protocol/identity';
-import { scanFields } from '#protocol/line/scanner';
 import { entryOf, entryWithoutHeadersOf } from '#protocol/record';
 import { POSITION_BYTES_MAX } from '#protocol/stream';
 import type { ReadWindow, StreamSummary } from '#protocol/stream-lookup';
+import { readNarrowed } from '../filters/narrowing';
 import { CHUNK_BYTES } from '../limits/chunks';
 import type { LogReader } from '../log-reader';
 import { readScan } from '../scan';
@@ -115,19 +121,17 @@ export async function readMoreBacklog(
     limit,
     order: 'asc',
   } as const;
-  const records = await readScan(reader, scan, CHUNK_BYTES);
-  const unprocessed = records.filter(({ bytes }) =>
-    isInputOf(input, scanFields(bytes, 0) ?? entryWithoutHeadersOf(bytes)),
-  );
+  const selector = { prefixes: prefixesOf(input), types: input.types };
+  const { bytes, entries, reached } = await readNarrowed(reader, scan, { selector });
+  const unprocessed = entries.filter(({ fields }) => isInputOf(input, fields));
   const [oldest] = unprocessed;
   const read = {
     ...backlog,
-    next: (records.at(-1)?.seq ?? next - 1) + 1,
+    next: reached === 0 ? next : reached + 1,
     count: count + unprocessed.length,
-    oldestMs: oldestMs ?? (oldest === undefined ? null : Date.parse(entryOf(oldest.bytes).ts)),
+    oldestMs: oldestMs ?? (oldest ? Date.parse(entryOf(bytes.subarray(oldest.start, oldest.end)).ts) : null),
   };
-  const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
-  return { backlog: await withCounts(read, reader, window), bytes };
+  return { backlog: await withCounts(read, reader, window), bytes: bytes.length };
 }
 
 /**

@@ -4,8 +4,10 @@
  * startup.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
-import { densityOf, type Slice, type Slices } from '../filters/slices';
+import { type NarrowedSlice, readNarrowed } from '../filters/narrowing';
+import { densityOf, type Slices } from '../filters/slices';
 import type { LogReader } from '../log-reader';
+import { backwards } from '../scan';
 
 export class NameSearch {
   private running: Promise<void> | null = null;
@@ -49,17 +51,19 @@ export class NameSearch {
   private async run(): Promise<void> {
     const { reader, slices } = this;
     const { consumers } = reader;
-    let slice: Slice | undefined;
+    let slice: NarrowedSlice | undefined;
     while (this.left > 0 && !this.stopping.aborted) {
       const unsearched = { from: reader.position().first, to: consumers.unknownTo };
       const previousDensity = slice && densityOf(slice);
-      slice = await slices.readBack(unsearched, previousDensity);
-      const { entries, bytes } = slice;
-      const oldest = entries.at(-1);
-      if (oldest === undefined) return;
+      slice = await readNarrowed(reader, backwards(unsearched), {
+        selector: { isBookkeeping: true },
+        readAll: (all) => slices.readBack(all, previousDensity),
+      });
+      const { entries, bytes, reached } = slice;
+      if (reached === 0) return;
       for (const { fields } of entries)
         if (fields.stream !== undefined && isBookkeeping(fields)) consumers.note(fields.stream, fields.seq);
-      consumers.markSearched(oldest.fields.seq - 1, bytes.length);
+      consumers.markSearched(reached - 1, bytes.length);
       await slices.pause();
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Lists the streams for `GET /streams`, most recently written first. The index holds only hashes of names, so
- * the log is scanned backwards from one commit. A stream is listed when the scan meets its last entry up to
- * that commit. The scan reads one *slice*, a chunk of decoded entries, at a time.
+ * Lists the streams for `GET /streams`, most recently written first. The log is scanned backwards from one
+ * commit, and a stream is listed when the scan meets its last entry up to that commit. The scan reads one
+ * *slice*, a chunk of decoded entries, at a time. The filter index narrows it to such last entries.
  *
  * A *listing* is the series of pages for one commit, and its *cursor* is the seq at which the scan continues.
  * A page depends only on the commit and the cursor, so any node can serve the next page.
@@ -9,9 +9,11 @@
 import type { EntryFields } from '#protocol/line/scanner';
 import { hasPrefixIn } from '#protocol/stream';
 import type { StreamSummary } from '#protocol/stream-lookup';
+import { type NarrowedSlice, readNarrowed } from '../filters/narrowing';
 import { type Density, densityOf, type Slices } from '../filters/slices';
 import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
+import { backwards } from '../scan';
 import { lookUpEach } from './look-up-each';
 
 /** A page ends after the slice in which it exceeds this time, even if the page is short or empty. */
@@ -66,7 +68,7 @@ interface Met {
 /** The result of one slice. */
 interface Scanned {
   readonly streams: readonly StreamSummary[];
-  /** The seq at which the scan continues; undefined if the slice had no entries. */
+  /** The seq at which the scan continues; undefined if the entries are gone. */
   readonly next: number | undefined;
   /** The slice's numbers of entries and bytes, from which the next read estimates how many entries fit. */
   readonly density: Density;
@@ -150,36 +152,41 @@ export class StreamLists {
     request: StreamsRequest,
   ): Promise<Scanned | null> {
     const { reader, slices } = this;
-    const slice = await slices.readBack(range, previousDensity);
-    const { entries } = slice;
-    if (!request.mayContinue() || (entries.length === 0 && reader.position().first === range.from)) return null;
+    const slice = await readNarrowed(reader, backwards(range), {
+      selector: { prefixes: [request.prefix].flat() },
+      lastEntries: { at: request.at, except: met.names },
+      count: request.limit,
+      readAll: (all) => slices.readBack(all, previousDensity),
+    });
+    if (!request.mayContinue() || (slice.reached === 0 && reader.position().first === range.from)) return null;
     const startMs = performance.now();
-    const found = await this.newIn(entries, met, request);
+    const found = await this.newIn(slice, met, request);
     slices.charge(performance.now() - startMs);
     return { ...found, density: densityOf(slice) };
   }
 
   /**
-   * Returns up to `limit` streams whose last entry is among `entries`, and the seq at which the scan
+   * Returns up to `limit` streams whose last entry is in the slice, and the seq at which the scan
    * continues.
    */
   private async newIn(
-    entries: readonly { readonly fields: EntryFields }[],
+    { entries, reached }: NarrowedSlice,
     met: Met,
     { at, prefix, limit }: StreamsRequest,
   ): Promise<Omit<Scanned, 'density'>> {
     if (met.names.size >= this.namesMax) Object.assign(met, { names: new Set(), isComplete: false });
     const prefixes = [prefix].flat();
     const candidates: StreamEntry[] = [];
-    let next: number | undefined;
+    let next = reached === 0 ? undefined : reached - 1;
     for (const { fields } of entries) {
       const { stream, seq } = fields;
-      if (stream !== undefined && hasPrefixIn(prefixes, stream) && !met.names.has(stream)) {
-        if (candidates.length === limit) break;
-        met.names.add(stream);
-        candidates.push(fields as StreamEntry);
+      if (stream === undefined || !hasPrefixIn(prefixes, stream) || met.names.has(stream)) continue;
+      if (candidates.length === limit) {
+        next = seq;
+        break;
       }
-      next = seq - 1;
+      met.names.add(stream);
+      candidates.push(fields as StreamEntry);
     }
     const { reader } = this;
     const summaries = await lookUpEach(reader, candidates, ({ stream, version, seq }) => {

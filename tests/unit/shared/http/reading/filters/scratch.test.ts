@@ -23,7 +23,8 @@ test('concurrent scans of a disk store reuse their buffers, and each sees its ow
     const scan = async (start) => {
       for (let step = 0; step < ENTRIES; step += 1) {
         const from = 1 + ((start + step) % (ENTRIES - 1));
-        const isOwn = await slices.look({ stream: null, from, to: from, limit: 1, order: 'asc' }, ({ bytes }) => {
+        const isOwn = await slices.lend(async (read) => {
+          const { bytes } = await read({ stream: null, from, to: from, limit: 1, order: 'asc' });
           buffers.add(bytes.buffer);
           return JSON.parse(Buffer.from(bytes).toString()).message === messageOf(from);
         });
