@@ -225,6 +225,11 @@ export interface Health {
    * The source of the last scrub's reads. `page-cache` means that the scrub could not bypass the page cache.
    */
   readonly scrubSource?: 'disk' | 'page-cache';
+  /**
+   * The node's index of prefixes, types and headers. A filtered read scans the `pendingEntries`, which the
+   * index does not cover yet. `obstacle` says why it does not grow.
+   */
+  readonly filterIndex?: { readonly pendingEntries: number; readonly bytes: number; readonly obstacle?: string };
   /** A fingerprint of the grants that the node enforces, or null if it has none. */
   readonly grants: string | null;
   readonly [more: string]: unknown;

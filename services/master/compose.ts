@@ -128,7 +128,12 @@ function statusOf(
       const counted = { fetches: driver.fetchesSent, dropped, malformed };
       const conditions = { shortage, losses, hindrances, policiesUnknown, counted };
       const body = masterHealth({ view, settings, members: members(), ...conditions }, performance.now());
-      return { ...body, ...scrubOf(store), grants: grantsFingerprint(settings.http) };
+      return {
+        ...body,
+        ...scrubOf(store),
+        filterIndex: store.filters.status,
+        grants: grantsFingerprint(settings.http),
+      };
     },
     report: () => ({
       ...reporter.read(),

@@ -32,6 +32,14 @@ export const STORE_HEALTH = {
     .enum(['disk', 'page-cache'])
     .exactOptional()
     .describe('`page-cache`: that scrub could not read past the page cache.'),
+  filterIndex: z
+    .strictObject({
+      pendingEntries: WHOLE.describe('Entries that it does not cover yet. A filtered read scans them.'),
+      bytes: WHOLE,
+      obstacle: z.string().exactOptional().describe('Why it does not grow; omitted: nothing keeps it from growing.'),
+    })
+    .exactOptional()
+    .describe('The index of prefixes, types and headers.'),
 };
 
 export const GRANTS_HEALTH = {

@@ -121,7 +121,14 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     });
     const grants = grantsFingerprint(settings.http);
     const status = body.status === 'ok' && localWarnings.length > 0 ? 'degraded' : body.status;
-    return { ...body, status, ...scrubOf(context.store), grants, ...(reportsLagging() && { lagging: true as const }) };
+    return {
+      ...body,
+      status,
+      ...scrubOf(context.store),
+      filterIndex: context.store.filters.status,
+      grants,
+      ...(reportsLagging() && { lagging: true as const }),
+    };
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);

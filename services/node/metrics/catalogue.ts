@@ -148,6 +148,11 @@ export const METRICS = {
     help: 'Unix time at which the last complete scrub ended. 0 until the first one after a start.',
   },
   rlog_store_losses: { type: 'gauge', help: 'Number of the "losses" in /health: corruption that is not repaired yet.' },
+  rlog_filter_index_pending_entries: {
+    type: 'gauge',
+    help: 'Entries that the index of prefixes, types and headers does not cover yet. A filtered read scans them.',
+  },
+  rlog_filter_index_bytes: { type: 'gauge', help: 'Bytes of that index.' },
   rlog_store_free_bytes: { type: 'gauge', help: 'Free bytes of the disk with the log.' },
   rlog_store_free_min_bytes: {
     type: 'gauge',
@@ -206,6 +211,7 @@ type SharedMetric =
   | 'rlog_build_info'
   | 'rlog_broker_default_login'
   | `rlog_grants_${'fingerprint' | 'reload_failed'}`
+  | `rlog_filter_index_${'pending_entries' | 'bytes'}`
   | `rlog_consumer_lag_${'entries' | 'seconds'}`
   | `rlog_store_${'bytes' | 'full' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`
   | `rlog_store_${'scrub_timestamp_seconds' | 'losses'}`;

@@ -99,6 +99,7 @@ export class MetricsPage {
   private async sharedReadings({ settings, store, node }: Source): Promise<SharedReadings> {
     const isOnDisk = store.kind === 'disk';
     const { http } = this.settings;
+    const filterIndex = node.reader.filters?.status;
     return {
       ...(await this.consumers.readings(node.reader, Date.now())),
       rlog_store_bytes: store.bytes,
@@ -107,6 +108,8 @@ export class MetricsPage {
       rlog_store_full: isOnDisk ? Number(store.shortage !== null) : null,
       rlog_store_scrub_timestamp_seconds: isOnDisk ? (store.scrubbedAt ?? 0) / 1000 : null,
       rlog_store_losses: isOnDisk ? store.losses.length : null,
+      rlog_filter_index_pending_entries: filterIndex?.pendingEntries ?? null,
+      rlog_filter_index_bytes: filterIndex?.bytes ?? null,
       rlog_store_sync_duration_seconds: store.syncs,
       rlog_broker_default_login: defaultLoginOf(this.settings),
       rlog_grants_fingerprint: Number.parseInt((http && grantsFingerprint(http)) ?? '0', 16),
