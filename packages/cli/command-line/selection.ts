@@ -1,13 +1,14 @@
 /**
- * Defines the options that select the entries of `rlog list` and `rlog tail`, and finds the seq at which
- * `rlog tail` begins.
+ * Defines the options that select the entries of `rlog list`, `rlog tail` and `rlog export`, and finds the
+ * seq at which `rlog tail` begins.
  */
 import type { RlogClient } from '#client/client';
 import { isRefusal } from '#client/errors';
 import { isFiltering } from '#client/read/filter';
 import { flag, selector } from '#process/cli/program';
 import { WrongUse } from '../io/outcome';
-import { given, numberField } from './command';
+import { notify } from '../io/output';
+import { given, type Local, numberField } from './command';
 import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn, HEADER_FILTER } from './entry-options';
 import type { ReadMode } from './read-mode';
 import { timeField } from './time-option';
@@ -43,7 +44,7 @@ export interface Selection extends Filter, ReadMode {
  * Returns the start that `--from` or `--from-version` gives.
  * @throws WrongUse
  */
-export function startIn(
+function startIn(
   values: Pick<SelectionValues, '--from' | '--from-version' | '--stream'>,
 ): Pick<Selection, 'from' | 'fromVersion'> {
   const { '--from': from, '--from-version': fromVersion, '--stream': stream } = values;
@@ -70,6 +71,14 @@ export function selectionIn(values: SelectionValues): Selection {
     ...(values['--no-positions'] && { positions: false }),
     ...(values['--positions'] && { positions: true }),
   };
+}
+
+/** Tells the user if a filter has searched a log whose first entries were trimmed. */
+export async function warnOfUnsearched(selection: Selection, log: RlogClient, context: Local): Promise<void> {
+  const { stream, from, fromTime } = selection;
+  if ((stream ?? from ?? fromTime) !== undefined || !isFiltering({ ...selection, positions: true })) return;
+  const { first = 1 } = await log.health();
+  if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
 }
 
 /**

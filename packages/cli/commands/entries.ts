@@ -1,7 +1,6 @@
 /** Defines the commands that print entries: `rlog list`, `rlog get` and `rlog tail`. */
 
 import type { Entry } from '#client/answers';
-import { isFiltering } from '#client/read/filter';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
 import { isErased } from '#protocol/entry';
@@ -9,7 +8,13 @@ import { writerOf } from '#protocol/writer';
 import { type Context, defineCommand, given, type Local, numberField } from '../command-line/command';
 import { entryIn, IDENTITY } from '../command-line/entry-ref';
 import { doubtOf, isLinearizable, modeIn, READ_OPTIONS, readyMode, STALE } from '../command-line/read-mode';
-import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../command-line/selection';
+import {
+  SELECTION_OPTIONS,
+  type Selection,
+  selectionIn,
+  startOfLast,
+  warnOfUnsearched,
+} from '../command-line/selection';
 import { EXIT, WrongUse } from '../io/outcome';
 import { inOneLine, notify } from '../io/output';
 
@@ -169,7 +174,7 @@ function withBackslashesEscaped(message: string): string {
  */
 async function explainGaps(selection: Selection, count: number, context: Context): Promise<void> {
   const { host, log } = context;
-  const { stream, from, fromTime, linearizable, committed } = selection;
+  const { stream, linearizable, committed } = selection;
   if (host.signal.aborted) return;
   if (stream !== undefined) {
     if (count > 0) return;
@@ -180,15 +185,8 @@ async function explainGaps(selection: Selection, count: number, context: Context
         `there is no stream "${stream}"${doubtOf(selection)}; rlog streams${isLinearizable(selection) ? '' : ' --allow-stale'} lists those that exist`,
       );
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
-  } else if ((from ?? fromTime) === undefined && isSearch(selection)) {
-    const { first = 1 } = await log.health();
-    if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
   }
-}
-
-/** Returns whether the selection has a filter other than `--no-positions`. */
-function isSearch(selection: Selection): boolean {
-  return isFiltering({ ...selection, positions: true });
+  await warnOfUnsearched(selection, log, context);
 }
 
 /** Prints the entries until they end or standard output is closed, and returns their number. */

@@ -3,15 +3,14 @@
  * `rlog import`.
  */
 import type { Entry } from '#client/answers';
-import type { ReadOptions } from '#client/read/read';
-import { defineProgram, flag, selector } from '#process/cli/program';
+import type { RlogClient } from '#client/client';
+import { defineProgram, flag } from '#process/cli/program';
 import { ALLOW_STALE, confirmedOrStale, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
 import { CONFIRM_MS } from '../backup/remote';
 import { CONFIRMING_READ } from '../cluster/await-master';
-import { type Context, defineCommand, given, numberField } from '../command-line/command';
-import { FROM_VERSION, STREAM_FILTER } from '../command-line/entry-options';
-import { STALE } from '../command-line/read-mode';
-import { startIn } from '../command-line/selection';
+import { type Context, defineCommand } from '../command-line/command';
+import { type ReadMode, STALE } from '../command-line/read-mode';
+import { SELECTION_OPTIONS, selectionIn, warnOfUnsearched } from '../command-line/selection';
 import { explained } from '../io/explained';
 import { writeNewFile } from '../io/new-file';
 import { EXIT } from '../io/outcome';
@@ -26,9 +25,7 @@ export const EXPORT = defineCommand(
     does: 'Writes the committed entries as NDJSON.',
     synopsis: ['rlog export [FILE] [options]'],
     options: {
-      '--from': selector('SEQ', 'start at this entry', numberField(1)),
-      '--from-version': FROM_VERSION,
-      '--stream': STREAM_FILTER,
+      ...SELECTION_OPTIONS,
       '--overwrite': flag('replace FILE if it exists'),
       '--allow-stale': ALLOW_STALE,
     },
@@ -37,17 +34,20 @@ export const EXPORT = defineCommand(
 is complete; without FILE, or with -, the entries go to standard output. To restore a log with its
 seqs and timestamps, use rlog backup.
 
-Example:
-  rlog export log.ndjson && rlog import log.ndjson --url http://other-log:8000`,
+Examples:
+  rlog export log.ndjson && rlog import log.ndjson --url http://other-log:8000
+  rlog export clinic-7.ndjson --prefix clinic-7.`,
   }),
   async ({ values, operands: [path = '-'] }, context) => {
-    const { '--from': from, '--stream': stream, '--overwrite': overwrite, '--allow-stale': allowStale } = values;
+    const { '--overwrite': overwrite, '--allow-stale': allowStale } = values;
     const { host } = context;
-    const selection = { ...startIn(values), ...given({ stream }) };
+    const selection = selectionIn(values);
     const copy = async (write: (text: string) => Promise<void>): Promise<void> => {
-      const entries = await entriesFrom(selection, allowStale, context);
-      for await (const text of linesOf(entries, from === null && stream === null, context))
+      const { log, mode } = await sourceOf(allowStale, context);
+      const entries = log.read({ ...selection, ...mode });
+      for await (const text of linesOf(entries, Object.keys(selection).length === 0, context))
         await write(jsonLines(text));
+      await warnOfUnsearched(selection, log, context);
     };
     // A *sink* is standard output, a path such as `/dev/fd/3`, a pipe or a device. It is written directly.
     const written = (await isSink(path))
@@ -59,24 +59,20 @@ Example:
 );
 
 /**
- * Starts a linearizable read of the selection. If no master with a quorum answers and `allowStale` is set, it
- * reads from the reachable node with the highest commit instead.
+ * Returns the client for a linearizable read. If no master with a quorum answers and `allowStale` is set, it
+ * returns that of the reachable node with the highest commit, and the mode for a stale read.
  */
-async function entriesFrom(
-  selection: Pick<ReadOptions, 'from' | 'fromVersion' | 'stream'>,
-  allowStale: boolean,
-  context: Context,
-): Promise<AsyncIterable<Entry>> {
+async function sourceOf(allowStale: boolean, context: Context): Promise<{ log: RlogClient; mode?: ReadMode }> {
   const { urls, connect, bulkRetryMs } = context;
   const probe = (retryMs: number) =>
     connect(urls, retryMs).call('GET', CONFIRMING_READ, undefined, {
       timeoutMs: retryMs + CONFIRM_MS,
     });
   const isStale = (await confirmedOrStale(probe, allowStale, context)) === null;
-  if (!isStale) return connect(urls, bulkRetryMs).read(selection);
+  if (!isStale) return { log: connect(urls, bulkRetryMs) };
   const [survivor] = await holdersOfLog(context, isStale);
   warnOfUncommitted(survivor, survivor.commit, context);
-  return connect([survivor.url], bulkRetryMs).read({ ...selection, ...STALE });
+  return { log: connect([survivor.url], bulkRetryMs), mode: STALE };
 }
 
 /** Serialises the entries as NDJSON, and yields the text in chunks of whole lines. */

@@ -58,6 +58,23 @@ it.each([
   expect((out.match(/^\d+/gm) ?? []).map(Number)).toEqual(seqs);
 });
 
+it.each([
+  ['--prefix order-', [2, 3, 5], UNSEARCHED],
+  ['--prefix order- --prefix user- --type paid --from 3', [5, 6]],
+  ['--header of=a=order-1', [2, 3], UNSEARCHED],
+  ['--no-positions --from 6', [6]],
+  ['--prefix mail --positions --from 2', [7]],
+])('export %s writes the entries %j', async (...[options, seqs, notice = '']) => {
+  const { out, code, complaints } = await rlog(`export ${options}`);
+  expect([code, complaints.trim()]).toEqual([0, notice]);
+  expect(
+    out
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line).seq),
+  ).toEqual(seqs);
+});
+
 it('export omits no position', async () => {
   expect(JSON.parse((await rlog('export --from 7')).out)).toMatchObject({ stream: 'mailer', position: 6 });
 });
