@@ -39,6 +39,7 @@ interface Health {
   readonly head?: number;
   readonly applied?: number;
   readonly status: string;
+  readonly filterIndex?: { readonly pendingEntries: number };
   readonly secondaries?: readonly { readonly id: string; readonly status: string; readonly lag: number }[];
 }
 

@@ -31,6 +31,7 @@ import { failoverBreak } from './rows/failover-break';
 import { failoverPause } from './rows/failover-pause';
 import { fastReader } from './rows/fast-reader';
 import { filter } from './rows/filter';
+import { filterAppends, filterLength, filterQueries } from './rows/filter-index';
 import { longLog, start } from './rows/length';
 import { lists } from './rows/lists';
 import { oneClient } from './rows/one-client';
@@ -94,6 +95,9 @@ const NAMED_ROWS: readonly Row[] = [
   crowdProbes,
   fastReader,
   filter,
+  filterQueries,
+  filterLength,
+  filterAppends,
   lists,
   appendCpu,
 ];
