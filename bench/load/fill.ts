@@ -42,11 +42,20 @@ export async function appendLines(
 export const MEGABYTE_ENTRY = 'x'.repeat(1_000_000);
 const BODY_LENGTH_MAX = 4_000_000;
 
-/** Appends exactly these entries, in order. `entryOf` returns one line of a bulk append. */
-export async function appendAll({ url }: BenchNode, count: number, entryOf: (at: number) => object): Promise<void> {
+/**
+ * Appends exactly these entries, in order. `entryOf` returns one line of a bulk append.
+ * @param linesMax the most entries in one atomic append, which may name only so many streams
+ */
+export async function appendAll(
+  { url }: BenchNode,
+  count: number,
+  entryOf: (at: number) => object,
+  linesMax = count,
+): Promise<void> {
   for (let at = 0; at < count;) {
     let body = '';
-    for (; at < count && body.length < BODY_LENGTH_MAX; at += 1) body += `${JSON.stringify(entryOf(at))}\n`;
+    for (const end = Math.min(count, at + linesMax); at < end && body.length < BODY_LENGTH_MAX; at += 1)
+      body += `${JSON.stringify(entryOf(at))}\n`;
     const headers = { 'Content-Type': 'application/x-ndjson' };
     const response = await fetch(`${url}/messages`, { method: 'POST', headers, body });
     const text = await response.text();

@@ -3,6 +3,7 @@
  * measures what the filter index costs. One caller asks through the client, and parses every entry.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { UNIT_STREAMS_MAX } from '#protocol/stream';
 import { type BenchCluster, eventually } from '../cluster';
 import { digits } from '../digits';
 import { compared, distsOf, inOrderOf, median } from '../load/builds';
@@ -150,7 +151,7 @@ async function appendRows(context: BenchContext, log: TenantLog): Promise<RowRes
 
 async function filled(context: BenchContext, { entryOf }: TenantLog, entries: number): Promise<BenchCluster> {
   const cluster = await context.newCluster(0, {}, { isCold: true });
-  await appendAll(cluster.master, entries, entryOf);
+  await appendAll(cluster.master, entries, entryOf, UNIT_STREAMS_MAX);
   await indexed(cluster);
   return cluster;
 }
