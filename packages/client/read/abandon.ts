@@ -41,7 +41,7 @@ export class Iteration {
     if (this.isAbandoned) this.abandon();
   }
 
-  private abandon(): void {
+  abandon(): void {
     this.isAbandoned = true;
     this.interrupt?.(new AbortedError('the iteration was ended', false));
   }

@@ -5,6 +5,9 @@
  * The seqs of the matches have gaps, so a lost line can be detected only by counting a response's entries.
  * The read therefore asks for bounded pages (`partial=true`), and yields only complete ones. The first page
  * fixes the end of the read. Each later page may come from any node whose log holds what was scanned before.
+ *
+ * The headers of a page say where the next one begins. After a large page, the next one is requested at once,
+ * so that the node searches while the client parses.
  */
 import type { Entry } from '../answers';
 import { cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
@@ -12,7 +15,7 @@ import type { ReadGuards } from '../transport/call';
 import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { RequestSpec } from '../transport/request-spec';
-import type { Iteration } from './abandon';
+import { Iteration } from './abandon';
 import { type Filter, filterQuery, ignoredError } from './filter';
 
 /** The parts of `RangeRead` that a filtered read uses. */
@@ -45,20 +48,34 @@ interface Window {
   readonly end: number;
 }
 
-interface Page {
-  readonly entries: readonly Entry[];
+/** What the headers of a page say about the rest of the read. */
+interface Rest {
   readonly window: Window;
   /** The seq at which the read continues; 0 when it is complete. */
   readonly next: number;
   /** The resume token of the highest seq that was scanned so far. */
   readonly token: string | null;
+  /** The number of entries that the caller still wants. */
+  readonly left: number;
 }
 
+interface Page {
+  readonly entries: readonly Entry[];
+  readonly rest: Rest;
+}
+
+/** The request for one page, with its retries. */
+interface PageRequest {
+  readonly page: Promise<Page>;
+  /** Resolves when the first large answer begins. A retry may still replace that answer. */
+  readonly begun: Promise<Rest>;
+  readonly iteration: Iteration;
+}
+
+/** Parsing this many entries takes longer than a request. */
+const LARGE_PAGE_ENTRIES = 500;
+
 export class FilteredRead {
-  /** The last complete page, or null before the first. */
-  private page: Page | null = null;
-  /** The number of entries that the caller still wants. */
-  private left: number;
   /**
    * The maximum number of entries in the next page. It shrinks after an incomplete page, so that the read
    * advances even if every connection breaks early. It doubles after each complete page.
@@ -68,47 +85,72 @@ export class FilteredRead {
   constructor(
     private readonly source: PageSource,
     private readonly options: Options,
-  ) {
-    this.left = options.limit ?? Number.POSITIVE_INFINITY;
-  }
+  ) {}
 
   /** @throws RlogError */
   async *batches(iteration?: Iteration): AsyncGenerator<readonly Entry[], void> {
-    do {
-      const page = await this.nextPage(iteration);
-      this.page = page;
-      this.left -= page.entries.length;
-      this.pageLimit *= 2;
-      if (page.entries.length > 0) yield page.entries;
-    } while (this.left > 0 && this.page.next > 0);
+    let rest: Rest | null = null;
+    let ahead: PageRequest | null = null;
+    try {
+      do {
+        const current: PageRequest = ahead ?? this.request(rest);
+        iteration?.watch(() => current.iteration.abandon());
+        const begun = await Promise.race([current.page.then(() => null), current.begun]);
+        // `pageLimit` is finite if pages have broken off. The next one then waits to see how this one ends.
+        ahead = begun !== null && hasMore(begun) && !Number.isFinite(this.pageLimit) ? this.request(begun) : null;
+        const page: Page = await current.page;
+        if (page.rest !== begun) {
+          ahead?.iteration.abandon();
+          ahead = null;
+        }
+        ({ rest } = page);
+        this.pageLimit *= 2;
+        if (page.entries.length > 0) yield page.entries;
+      } while (hasMore(rest));
+    } finally {
+      ahead?.iteration.abandon();
+    }
   }
 
-  private async nextPage(iteration: Iteration | undefined): Promise<Page> {
-    const { page, source } = this;
+  /** @param rest is null for the first page */
+  private request(rest: Rest | null): PageRequest {
+    const { source } = this;
     const { signal, timeoutMs, confirmMs, explain } = this.options;
     const call =
-      page === null
+      rest === null
         ? { timeoutMs, confirmMs, explain, exchange: source.firstExchange }
-        : { exchange: this.resuming(page) };
-    const read = (reply: Reply): AsyncIterable<Page> => this.pageOf(reply);
-    const pages = source.nodes.stream(() => this.spec(), read, { ...call, signal, iteration, wait: 'bounded' });
-    for await (const next of pages) return next;
-    throw new Error('an answer has one page');
+        : { exchange: this.resuming(rest) };
+    const iteration = new Iteration();
+    let onLarge: (rest: Rest) => void;
+    const begun = new Promise<Rest>((resolve) => {
+      onLarge = resolve;
+    });
+    const read = (reply: Reply): AsyncIterable<Page> => this.pageOf(reply, rest, onLarge);
+    const page = onlyOne(
+      source.nodes.stream(() => this.spec(rest), read, { ...call, signal, iteration, wait: 'bounded' }),
+    );
+    // The caller may end the read before it needs this page.
+    page.catch(() => undefined);
+    return { page, begun, iteration };
   }
 
-  private spec(): RequestSpec {
-    const { page, source } = this;
-    const spec = page === null ? source.firstSpec : source.specFrom(page.next, page.window.end);
-    const limit = Math.min(this.left, this.pageLimit);
+  private spec(rest: Rest | null): RequestSpec {
+    const { source } = this;
+    const spec = rest === null ? source.firstSpec : source.specFrom(rest.next, rest.window.end);
+    const limit = Math.min(this.leftAfter(rest), this.pageLimit);
     const paging = { limit: limit === Number.POSITIVE_INFINITY ? undefined : limit, partial: true };
     return { ...spec, query: { ...spec.query, ...filterQuery(this.options), ...paging } };
+  }
+
+  private leftAfter(rest: Rest | null): number {
+    return rest?.left ?? this.options.limit ?? Number.POSITIVE_INFINITY;
   }
 
   /**
    * Returns the exchange for the page after this one, which only a node that holds this page's token can
    * serve.
    */
-  private resuming({ token, next }: Page): Exchange {
+  private resuming({ token, next }: Rest): Exchange {
     const exchange = this.source.exchangeHolding(token);
     return (spec, attempt) =>
       exchange(spec, attempt).catch((error: unknown) => {
@@ -120,20 +162,25 @@ export class FilteredRead {
       });
   }
 
-  private async *pageOf(reply: Reply): AsyncGenerator<Page, void> {
+  private async *pageOf(reply: Reply, before: Rest | null, onLarge: (rest: Rest) => void): AsyncGenerator<Page, void> {
     const { headers } = reply;
     if (!['Rlog-Next', 'Rlog-Count', 'Rlog-First'].every((name) => headers.has(name)))
       throw ignoredError(reply.baseUrl, Object.keys(filterQuery(this.options)));
+    const count = Number(headers.get('Rlog-Count'));
+    const rest = this.restOf(reply, before, this.leftAfter(before) - count);
+    if (count >= LARGE_PAGE_ENTRIES) onLarge(rest);
+    const entries = await this.entriesOf(reply, count);
+    const isAscending = this.options.order !== 'desc';
+    yield { entries: isAscending ? entries.filter(({ seq }) => seq <= rest.window.end) : entries, rest };
+  }
+
+  private restOf(reply: Reply, before: Rest | null, left: number): Rest {
+    const { headers } = reply;
     const first = Number(headers.get('Rlog-First'));
-    const window = this.page?.window ?? { first, end: this.source.begin(reply) };
-    const entries = await this.entriesOf(reply, Number(headers.get('Rlog-Count')));
+    const window = before?.window ?? { first, end: this.source.begin(reply) };
     const next = Number(headers.get('Rlog-Next'));
     const token = headers.get('Rlog-Position');
-    if (this.options.order !== 'desc') {
-      const within = entries.filter(({ seq }) => seq <= window.end);
-      yield { entries: within, window, next: next > window.end ? 0 : next, token };
-      return;
-    }
+    if (this.options.order !== 'desc') return { window, next: next > window.end ? 0 : next, token, left };
     // If a trim has moved the log's start since the first page, a descending scan ends too early without an
     // error. So the read asks once more, for the original first seq. The node then refuses with `trimmed`,
     // unless the trim has removed only positions and fences that the filter omits anyway.
@@ -141,9 +188,9 @@ export class FilteredRead {
     // A read of one stream needs no such request. The node knows whether that stream has lost entries, and
     // refuses by itself when the scan reaches them.
     const isTrimmed = first > window.first && this.options.stream === undefined;
-    const hasEndedEarly = isTrimmed && next === 0 && this.page?.next !== window.first;
+    const hasEndedEarly = isTrimmed && next === 0 && before?.next !== window.first;
     // A descending read scans its highest seq first, so it keeps the token of its first page.
-    yield { entries, window, next: hasEndedEarly ? window.first : next, token: this.page?.token ?? token };
+    return { window, next: hasEndedEarly ? window.first : next, token: before?.token ?? token, left };
   }
 
   /**
@@ -163,4 +210,13 @@ export class FilteredRead {
       throw error;
     }
   }
+}
+
+function hasMore({ next, left }: Rest): boolean {
+  return left > 0 && next > 0;
+}
+
+async function onlyOne(pages: AsyncIterable<Page>): Promise<Page> {
+  for await (const page of pages) return page;
+  throw new Error('an answer has one page');
 }
