@@ -4,17 +4,25 @@ import { nullIfMissing } from '#process/system-error';
 import { FILTERS, type StoreLocation } from '#storage/disk/format/files';
 import { type FileSystem, readRange, withFile } from '#storage/disk/io/file-system';
 import { Part, type PartFacts } from './part';
+import { Recent } from './recent';
 
 /** A part's file is named after its seqs. */
 const NAME = /^[0-9]{16}-[0-9]{16}\.part$/;
 
-export function partName({ first, last }: PartFacts): string {
+/** The cache keeps the short reads, for which the system calls cost more than the lookup. */
+const CACHE_BYTES = 16 * 2 ** 20;
+const CACHED_READ_BYTES_MAX = 32 * 1024;
+
+function partName({ first, last }: PartFacts): string {
   return `${String(first).padStart(16, '0')}-${String(last).padStart(16, '0')}.part`;
 }
 
 export class PartFiles {
   private readonly fileSystem: FileSystem;
   private readonly directory: string;
+  private readonly cache = new Recent<Buffer>(CACHE_BYTES);
+  /** Tells the parts in the cache apart. A name would not do, because its part may be built again. */
+  private loadCount = 0;
 
   /** @param lock is checked before each change of a file */
   constructor(
@@ -55,16 +63,18 @@ export class PartFiles {
 
   /**
    * Removes the files of all other parts.
-   * @param isDurable whether they must stay removed after a power loss
+   * @param isPurge makes the removals durable, and removes the parts' bytes from the cache too
    */
-  async keepOnly(parts: readonly Part[], isDurable: boolean): Promise<void> {
+  async keepOnly(parts: readonly Part[], isPurge: boolean): Promise<void> {
     const { fileSystem, directory, lock } = this;
     const kept = new Set(parts.map(({ facts }) => partName(facts)));
     for (const name of (await this.names()).filter((each) => !kept.has(each))) {
       lock.check();
       await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
     }
-    if (isDurable) await fileSystem.syncDirectory(directory).catch(nullIfMissing);
+    if (!isPurge) return;
+    this.cache.clear();
+    await fileSystem.syncDirectory(directory).catch(nullIfMissing);
   }
 
   private async names(): Promise<readonly string[]> {
@@ -75,7 +85,14 @@ export class PartFiles {
   /** A part opens its file for each read, which takes microseconds. A long log thus needs no descriptors. */
   private async load(name: string): Promise<Part | null> {
     const open = () => this.fileSystem.open(join(this.directory, name), 'read');
-    const read = (start: number, end: number) => withFile(open(), (file) => readRange(file, start, end - start));
+    this.loadCount += 1;
+    const number = this.loadCount;
+    const read = async (start: number, end: number): Promise<Buffer> => {
+      const key = `${number} ${start} ${end}`;
+      const bytes = this.cache.get(key) ?? (await withFile(open(), (file) => readRange(file, start, end - start)));
+      if (bytes.length <= CACHED_READ_BYTES_MAX) this.cache.set(key, bytes);
+      return bytes;
+    };
     return Part.load(read, await withFile(open(), (file) => file.size()));
   }
 }

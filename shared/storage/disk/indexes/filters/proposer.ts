@@ -3,6 +3,7 @@ import { partitionPoint } from '#protocol/partition-point';
 import type { Proposal, Search, SeqRange } from '#storage/filter-lookup';
 import type { Part } from './part';
 import { lastOffsetsIn, offsetsIn, offsetsOf } from './part-lookup';
+import { Recent } from './recent';
 import { BOOKKEEPING, conditionsOf } from './terms';
 
 /**
@@ -17,9 +18,7 @@ const CACHE_BYTES = 8 * 2 ** 20;
 const CACHED_OFFSETS_MIN = 256;
 
 export class Proposer {
-  /** The least recently used list comes first. */
-  private readonly cache = new Map<string, Uint32Array>();
-  private cachedBytes = 0;
+  private readonly cache = new Recent<Uint32Array>(CACHE_BYTES);
   /** Identifies the parts in the cache. A part's range would not do, because it may be built again. */
   private readonly numbers = new WeakMap<Part, number>();
   private partCount = 0;
@@ -31,7 +30,9 @@ export class Proposer {
   async propose({ from, to, order }: SeqRange, search: Search): Promise<Proposal> {
     const isAscending = order === 'asc';
     const lookUp = this.lookUpOf(search);
-    if (lookUp === null) return { reached: isAscending ? to : from, seqs: null };
+    const start = this.stretchAt(from);
+    const isUncovered = start.part === null && start.last >= to;
+    if (lookUp === null || isUncovered) return { reached: isAscending ? to : from, seqs: null };
     const seqs: number[] = [];
     const rest = { from, to };
     for (let asked = 0; rest.from <= rest.to && seqs.length < search.count && asked < PARTS_MAX; asked += 1) {
@@ -98,14 +99,7 @@ export class Proposer {
     const { cache } = this;
     const key = `${this.numbers.getOrInsertComputed(part, () => (this.partCount += 1))} ${name}`;
     const offsets = cache.get(key) ?? (await lookUp());
-    if (offsets === null || offsets.length < CACHED_OFFSETS_MIN) return offsets;
-    if (!cache.delete(key)) this.cachedBytes += offsets.byteLength + key.length;
-    cache.set(key, offsets);
-    for (const [oldest, { byteLength }] of cache) {
-      if (this.cachedBytes <= CACHE_BYTES) break;
-      cache.delete(oldest);
-      this.cachedBytes -= byteLength + oldest.length;
-    }
+    if (offsets !== null && offsets.length >= CACHED_OFFSETS_MIN) cache.set(key, offsets);
     return offsets;
   }
 }

@@ -36,6 +36,9 @@ interface Job {
  */
 const RESTART_MS = 10_000;
 
+/** A single range up to this size is read without the thread. A larger one would leave too much garbage. */
+const OWN_BUFFER_BYTES_MAX = 64 * 1024;
+
 export class Gatherer {
   private thread: ReadingThread | null = null;
   private startedAt = Number.NEGATIVE_INFINITY;
@@ -53,7 +56,7 @@ export class Gatherer {
   async read<Range extends FileRange>(ranges: readonly Range[], take: TakeRange<Range>): Promise<void> {
     const bytes = ranges.reduce((sum, { length }) => sum + length, 0);
     const suitsThread =
-      ranges.length > 1 &&
+      (ranges.length > 1 || bytes > OWN_BUFFER_BYTES_MAX) &&
       ranges.length <= BATCH_RANGES &&
       bytes <= BATCH_BYTES &&
       ranges.every(({ file }) => file.descriptor !== undefined);
