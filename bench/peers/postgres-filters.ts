@@ -1,5 +1,5 @@
 /**
- * Answers the queries by filter from one PostgreSQL server. Its table has B-trees on (stream, seq) and
+ * Answers the queries by filter from one PostgreSQL server. It has the default settings. Its table has B-trees on (stream, seq) and
  * (type, seq), and a GIN index on the headers.
  */
 import { freePorts } from '#launcher/broker/ports';
@@ -43,14 +43,9 @@ export async function postgresWith(
 ): Promise<(query: Query) => Promise<number>> {
   const programs = findPrograms();
   const [port = 0] = await freePorts([undefined]);
-  // Our log is warm in the page cache, so the table gets buffers that hold it.
-  const settings = { port, shared_buffers: '1GB', work_mem: '128MB' };
-  startServer(
-    sandbox,
-    programs,
-    await createCluster(sandbox, programs, { name: 'filters', superuser: USER }),
-    settings,
-  );
+  startServer(sandbox, programs, await createCluster(sandbox, programs, { name: 'filters', superuser: USER }), {
+    port,
+  });
   await eventually('PostgreSQL answers', async () => {
     sandbox.checkAlive();
     const probe = await connectPostgres(port).catch(() => null);

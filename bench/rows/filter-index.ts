@@ -214,7 +214,7 @@ function slowdownRow(
 async function diskRow({ master }: BenchCluster, { id, title }: TenantLog): Promise<RowResult> {
   const metrics = await master.get('/metrics');
   const mebibytesOf = (name: string): number =>
-    digits(Number(new RegExp(`^${name} (.+)`, 'm').exec(metrics)?.[1]) / 2 ** 20);
+    digits(Number(new RegExp(`^${name}{.*} (.+)`, 'm').exec(metrics)?.[1]) / 2 ** 20);
   const [value, log] = [mebibytesOf('rlog_filter_index_bytes'), mebibytesOf('rlog_store_bytes')];
   const target = { judged: 'ratio', lessIsBetter: true, floor: 0.2, goal: 0.2 } as const;
   const limit = { what: 'the log', value: log };

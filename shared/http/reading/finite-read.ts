@@ -24,7 +24,7 @@ import type { Read, Reads } from './limits/reads';
 import { type EntryLookups, entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { pageOf, trimmed, trimmedStream } from './page';
 import type { ReadingQuery } from './query';
-import type { EntryScan } from './scan';
+import { type Chunk, type EntryScan, seqsIn } from './scan';
 import { staleNode } from './staleness';
 import { checkedStart, pastBookkeeping, type ReadRequest, withVersionStart } from './start';
 import { type EntryFormat, entriesBody, type LongBody } from './stream';
@@ -75,9 +75,9 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   const scan = { stream, order, from: page.from, to: page.to, limit: page.count };
   // The read takes one of the node's slots for readers. An overloaded node throws a 503 here.
   read.admit();
-  const selected =
+  const selected: Selection | null =
     filter === null ? { page, scan } : await selectMatches(ctx, { page, scan }, { ...view, filter }, reading);
-  const body = selected && (await bodyOf(selected.scan, format, read, reader));
+  const body = selected && (await bodyOf(selected, format, read, reader));
   if (!isIntact()) return false;
   if (selected === null || body === null) {
     const position = reader.position();
@@ -151,6 +151,8 @@ export function viewOf(request: ReadRequest, position: ReaderPosition, reader: L
 interface Selection {
   readonly page: Page;
   readonly scan: EntryScan;
+  /** The scan's entries, if they have been read already. */
+  readonly lines?: Chunk | undefined;
 }
 
 /**
@@ -167,15 +169,18 @@ async function selectMatches(
   // A shutdown ends the counting of the matches, but not the search that continues while the body is sent.
   const counting = { ...search, mayContinue: () => search.mayContinue() && !stopping.aborted };
   const limit = query.limit ?? Number.POSITIVE_INFINITY;
+  // The search may end with the matches in hand, and a pipelined request must not wait with those.
+  await search.read.untilTaken();
   // With `partial=true`, the scan stops after a bounded time or size, even if the page is not full.
   const found = await findMatches(candidates.scan, counting, { limit, isPartial: query.partial });
   if (found === null && stopping.aborted) throw new ProblemError(STOPPING);
   if (found === null) return null;
   const { page, scan } = matchesOf(candidates.scan, found, search);
+  const lines = found.lines === null ? undefined : { bytes: found.lines, seqAt: seqsIn(found.known) };
   // The candidates have a `next` only in a descending read of a stream whose older entries were trimmed. If
   // the scan has reached that point and the page is not full, the client needs a trimmed entry.
   const { next: trimmedFrom } = candidates.page;
-  if (page.next !== null || trimmedFrom === null || query.stream === null) return { page, scan };
+  if (page.next !== null || trimmedFrom === null || query.stream === null) return { page, scan, lines };
   if (page.count < limit)
     throw trimmedStream(query.stream, reader.streams.summary(query.stream, window).firstVersion, position);
   return { page: { ...page, next: trimmedFrom }, scan };
@@ -188,12 +193,12 @@ const STOPPING: Problem = {
 
 /** Returns the body of the response, or null if the scan's entries are gone. */
 async function bodyOf(
-  scan: EntryScan,
+  { scan, lines }: Selection,
   format: EntryFormat,
   read: Read,
   reader: LogReader,
 ): Promise<Buffer | LongBody | null> {
-  const body = await entriesBody(reader, scan, format, read);
+  const body = await entriesBody(scan, format, { reader, read }, lines);
   const areEntriesGone = body === format.empty && scan.limit > 0;
   return areEntriesGone ? null : body;
 }

@@ -4,11 +4,9 @@ import { escapeLineBreaks } from '../line-breaks';
 import type { SlicedBody } from '../sliced-response';
 import { JSON_CONTENT_TYPE } from '../text-response';
 import { pinHistory } from './history-check';
-import type { Read } from './limits/reads';
-import type { LogReader } from './log-reader';
-import type { EntryScan } from './scan';
-import { asOneSlice } from './sending/entry-text';
-import { type Framing, readText, ScansBody } from './sending/scans-body';
+import type { Chunk, EntryScan } from './scan';
+import { asOneSlice, type Sending } from './sending/entry-text';
+import { type Framing, framed, readText, ScansBody } from './sending/scans-body';
 
 /** A format of a response with several entries. */
 export interface EntryFormat extends Framing {
@@ -55,18 +53,22 @@ export interface LongBody {
  * `format.empty` if the first entries are gone. Rejects with a `StorageError`.
  *
  * For the first chunk, the caller checks the history itself, because it can still start the read again.
+ * @param lines the scan's entries, each with a line feed, if the caller has read them
  */
 export async function entriesBody(
-  reader: LogReader,
   scan: EntryScan,
   format: EntryFormat,
-  read: Read,
+  { reader, read }: Pick<Sending, 'reader' | 'read'>,
+  lines?: Chunk,
 ): Promise<Buffer | LongBody> {
   if (scan.limit === 0) return format.empty;
   const { open, escapes } = format;
   const sending = { reader, read, mayContinue: pinHistory(reader, scan.to) };
   await read.untilTaken();
-  const text = await readText(scan, format, sending);
+  const text =
+    lines === undefined
+      ? await readText(scan, format, sending)
+      : framed(lines.bytes, format, { seqAt: lines.seqAt, limit: scan.limit });
   if (text === null) return format.empty;
   const isWhole = text.ends.length === scan.limit;
   const slice = isWhole ? asOneSlice(text) : null;

@@ -2,7 +2,7 @@
  * Selects the entries of a filtered finite read. The matches are counted before the response begins, so that
  * `Rlog-Count` and `Link` are correct and a failure can still be answered with an HTTP status. Only the seqs
  * of the first `KNOWN_MAX` matches are remembered. Further matches are searched for again while the response
- * is sent.
+ * is sent. If one slice has all matches, as it usually has through the filter index, they are not read again.
  */
 import type { Page } from '#protocol/stream-lookup';
 import type { Read } from '../limits/reads';
@@ -18,6 +18,12 @@ const KNOWN_MAX = 16_384;
 const PARTIAL_MS_MAX = 250;
 /** A read with `partial=true` scans no further slice once its matches have this total size. */
 const PARTIAL_BYTES_MAX = 1024 * 1024;
+/**
+ * The most entries that are read from one proposal of the filter index, and their size as a multiple of
+ * `Read.chunkBytes`. Such a slice fills a page of a read with `partial=true`.
+ */
+const PROPOSED_MAX = 4_096;
+const PROPOSED_CHUNKS = 4;
 
 interface Search {
   readonly reader: LogReader;
@@ -45,6 +51,8 @@ export interface Found {
   readonly last: number;
   /** The entries that were not scanned. */
   readonly rest: EntryScan;
+  /** All matches, each with a line feed, or null if they have to be read again. */
+  readonly lines: Uint8Array | null;
 }
 
 /** The mutable form of `Found`, which is filled while the scan runs. */
@@ -57,6 +65,7 @@ interface Finding {
   /** The number of entries that were read and did not match. */
   misses: number;
   rest: EntryScan;
+  lines: Uint8Array | null;
 }
 
 /**
@@ -66,7 +75,7 @@ interface Finding {
  */
 export async function findMatches(scan: EntryScan, search: Search, bounds: Bounds): Promise<Found | null> {
   const deadlineMs = performance.now() + PARTIAL_MS_MAX;
-  const found: Finding = { count: 0, known: [], last: 0, bytes: 0, misses: 0, rest: scan };
+  const found: Finding = { count: 0, known: [], last: 0, bytes: 0, misses: 0, rest: scan, lines: null };
   while (found.rest.limit > 0) {
     const { count, rest } = found;
     await search.read.step(
@@ -75,9 +84,11 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
     );
     const areEntriesGone = found.rest === rest;
     if (areEntriesGone || !search.mayContinue()) return null;
-    const isPartialPageOver =
-      bounds.isPartial && (found.bytes >= PARTIAL_BYTES_MAX || search.read.isPageOver(deadlineMs));
+    const isLarge = found.bytes >= PARTIAL_BYTES_MAX || (found.lines !== null && found.count >= PROPOSED_MAX);
+    const isPartialPageOver = bounds.isPartial && (isLarge || search.read.isPageOver(deadlineMs));
     if (found.count === bounds.limit || found.rest.limit === 0 || isPartialPageOver) break;
+    // A reader keeps no slice while it waits.
+    found.lines = null;
     await search.slices.pause(found.count - count);
   }
   return found;
@@ -87,32 +98,39 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
  * Adds the matches in the next slice to `found`, which stays unchanged if the entries are gone. Resolves with
  * the size of the slice.
  */
-function scanSlice(found: Finding, { reader, slices, filter }: Search, limit: number): Promise<number> {
+function scanSlice(found: Finding, { reader, slices, filter, read }: Search, limit: number): Promise<number> {
   // After misses, more entries are read than matches are wanted. A low limit could otherwise take a step for
   // each entry.
-  const count = limit - found.count + found.misses;
+  const count = Math.min(limit - found.count + found.misses, PROPOSED_MAX);
+  const narrowing = { selector: filter.selector, count, maxBytes: PROPOSED_CHUNKS * read.chunkBytes };
   return slices.lend(async (readAll) => {
-    const slice = await readNarrowed(reader, found.rest, { selector: filter.selector, count, readAll });
+    const slice = await readNarrowed(reader, found.rest, { ...narrowing, readAll });
     if (slice.reached > 0) addMatches(found, slice, filter, limit);
     return slice.bytes.length;
   });
 }
 
 function addMatches(found: Finding, slice: NarrowedSlice, filter: EntryFilter, limit: number): void {
+  const { bytes } = slice;
+  const keepsLines = slice.isProposed && found.count === 0;
+  let keptBytes = 0;
   let examined = 0;
   for (const line of slice.entries) {
     const { fields, start, end } = line;
     examined += 1;
-    if (!filter.matches(line, slice.bytes)) {
+    if (!filter.matches(line, bytes)) {
       found.misses += 1;
       continue;
     }
+    if (keepsLines && keptBytes < start) bytes.copyWithin(keptBytes, start, end + 1);
+    keptBytes += end + 1 - start;
     if (found.count < KNOWN_MAX) found.known.push(fields.seq);
     found.count += 1;
     found.last = fields.seq;
     found.bytes += end - start;
     if (found.count === limit) break;
   }
+  if (keepsLines) found.lines = bytes.subarray(0, keptBytes);
   const { stream, from, to, order } = found.rest;
   const last = found.count === limit ? found.last : slice.reached;
   const passed = order === 'asc' ? last - from + 1 : to - last + 1;

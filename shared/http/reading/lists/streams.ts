@@ -23,6 +23,8 @@ const NAMES_MAX = 250_000;
 const LISTINGS_MAX = 8;
 /** All remembered listings are forgotten this long after the node last remembered one. */
 const IDLE_MS = 60_000;
+/** The most streams that the filter index proposes for one slice. */
+const SLICE_STREAMS_MAX = 1_024;
 /** Looking a stream up takes about as long as scanning this many bytes. */
 const LOOKUP_COST_BYTES = 1024;
 
@@ -155,7 +157,8 @@ export class StreamLists {
     const slice = await readNarrowed(reader, backwards(range), {
       selector: { prefixes: [request.prefix].flat() },
       lastEntries: { at: request.at, except: met.names },
-      count: request.limit,
+      // One more than the limit shows whether a further page is needed.
+      count: Math.min(request.limit + 1, SLICE_STREAMS_MAX),
       readAll: (all) => slices.readBack(all, previousDensity),
     });
     if (!request.mayContinue() || (slice.reached === 0 && reader.position().first === range.from)) return null;
