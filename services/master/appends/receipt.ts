@@ -64,7 +64,7 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
     return { status, headers: ['Location', `/messages/${seq}`, ...JSON_TYPE], text };
   }
   const epoch = reignRunAt(reader.outline, seq)?.epoch;
-  const versions = outcome.versions && Object.fromEntries(outcome.versions);
+  const versions = outcome.versions && dictionaryOf(outcome.versions);
   const { ts, token }: Stamp = form.isStamped ? await stampOf(seq, reader) : {};
   // This request set no writer if it repeats an earlier append.
   const writer = form.isStamped && !outcome.repeated ? form.writer : undefined;
@@ -107,4 +107,14 @@ async function stampOf(seq: number, reader: LogReader): Promise<Stamp> {
     .then(([line]) => line && entryOf(line))
     .catch(() => undefined);
   return token !== null && entry?.epoch === token.epoch ? { ts: entry.ts, token: tokenText(token) } : {};
+}
+
+/**
+ * Returns an object without a prototype, which V8 keeps as a hash table. `Object.fromEntries` would create a
+ * hidden class for each stream's name, at a cost of microseconds each.
+ */
+function dictionaryOf(versions: Iterable<readonly [string, number]>): Record<string, number> {
+  const dictionary = Object.create(null) as Record<string, number>;
+  for (const [stream, version] of versions) dictionary[stream] = version;
+  return dictionary;
 }
