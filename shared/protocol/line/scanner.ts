@@ -160,32 +160,28 @@ export function scanHeader(bytes: Uint8Array, start: number, name: string): stri
  */
 export function scanSpans(bytes: Uint8Array, start: number, spans: number[]): number {
   const line = beforeStream(bytes, start);
-  const first = line.at;
   const hasStream = line.skip(KEYS.stream);
   spans[0] = line.at;
-  if (hasStream) line.skipString();
+  if (hasStream) line.skipUnescaped();
   spans[1] = line.at;
   if (line.skip(KEYS.version)) line.count();
   const hasType = line.skip(KEYS.type);
   spans[2] = line.at;
-  if (hasType) line.skipString();
+  if (hasType) line.skipUnescaped();
   spans[3] = line.at;
   let length = 4;
   if (line.skip(KEYS.headers)) {
     for (let opener = OPEN_OBJECT; line.at !== FAILED && bytes[line.at] !== CLOSE_OBJECT; opener = COMMA) {
       line.expect(opener);
       spans[length++] = line.at;
-      line.skipString();
+      line.skipUnescaped();
       line.expect(COLON);
-      line.skipString();
+      line.skipUnescaped();
       spans[length++] = line.at;
     }
     line.expect(CLOSE_OBJECT);
   }
-  const end = line.at;
-  if (!line.skip(KEYS.message)) return 0;
-  for (let at = first; at < end; at += 1) if (bytes[at] === BACKSLASH) return 0;
-  return length;
+  return line.skip(KEYS.message) ? length : 0;
 }
 
 function beforeStream(bytes: Uint8Array, start: number): Cursor {
@@ -268,6 +264,16 @@ class Cursor {
   skipString(): void {
     this.expect(QUOTE);
     this.at = stringEnd(this.bytes, this.at);
+  }
+
+  /** Skips a string that is known to be valid, and fails if it has an escape. */
+  skipUnescaped(): void {
+    this.expect(QUOTE);
+    const { bytes } = this;
+    let { at } = this;
+    while (at < bytes.length && bytes[at] !== QUOTE && bytes[at] !== BACKSLASH) at += 1;
+    this.at = at;
+    this.expect(QUOTE);
   }
 
   /**

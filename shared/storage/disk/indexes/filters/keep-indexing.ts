@@ -12,7 +12,7 @@ const IDLE_MS = 200;
  * If the log grows by more entries than this during one wait, the index waits longer for a full batch. Small
  * parts would have to be merged more often.
  */
-const BULK_ENTRIES = 500;
+const BULK_ENTRIES = 200;
 /** The longest wait for a full batch. It is also the wait while the disk is short of space. */
 const LONG_WAIT_MS = 1_000;
 const RETRY_MS = 10_000;

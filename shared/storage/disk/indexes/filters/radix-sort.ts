@@ -33,7 +33,7 @@ class Sorter {
     for (let at = 0; at < count; at += 1) this.order[at] = at;
     this.moved = new Uint32Array(count);
     this.buckets = new Uint16Array(count);
-    this.unsorted = [0, count, 0];
+    this.unsorted = count > 1 ? [0, count, 0] : [];
   }
 
   /** Returns whether the sort is complete. */
@@ -43,11 +43,28 @@ class Sorter {
       const depth = unsorted.pop() as number;
       const end = unsorted.pop() as number;
       const start = unsorted.pop() as number;
-      if (end - start < RADIX_STRINGS_MIN) this.insertEach(start, end, depth);
-      else this.distribute(start, end, depth);
-      visited += end - start;
+      const common = this.commonLength(start, end, depth);
+      if (end - start < RADIX_STRINGS_MIN) this.insertEach(start, end, common);
+      else this.distribute(start, end, common);
+      visited += (end - start) * (1 + ((common - depth) >> 3));
     }
     return unsorted.length === 0;
+  }
+
+  /**
+   * Returns how many bytes the strings of a range have in common, which is at least `depth`. Names often share
+   * dozens of bytes, and a pass for each of them would miss the CPU's cache for every string.
+   */
+  private commonLength(start: number, end: number, depth: number): number {
+    const { bytes, starts, order } = this;
+    const first = starts[order[start] as number] as number;
+    let common = (starts[(order[start] as number) + 1] as number) - first;
+    for (let at = start + 1; at < end && common > depth; at += 1) {
+      const own = starts[order[at] as number] as number;
+      const max = Math.min(common, (starts[(order[at] as number) + 1] as number) - own);
+      for (common = depth; common < max && bytes[own + common] === bytes[first + common];) common += 1;
+    }
+    return common;
   }
 
   /** Orders a range by the byte at `depth`, and notes the buckets that need a further pass. */
