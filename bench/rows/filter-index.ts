@@ -107,7 +107,7 @@ export const filterAppends: Row = {
 
 /** Each build has three nodes. With `--other-dist`, the builds take turns. */
 async function appendRows(context: BenchContext, log: TenantLog): Promise<RowResult[]> {
-  const entries = entriesOf(context) / 4;
+  const entries = entriesOf(context) / 8;
   const sides = [];
   for (const dist of distsOf(context)) {
     let count = 0;

@@ -2,13 +2,14 @@
 import { RlogClient } from '#client/client';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { StreamLog } from '#tests/support/fakes/stream-log';
+import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
 const LIMITS = { defaultWriteConcern: 1, messageBytesMax: 2 ** 20, bodyBytesMax: 2 ** 20 } as const;
 const OPTIONS = { prefix: 'a', linearizable: false };
 const MATCHES = 2_400;
 
-let service;
+let service: HttpService;
 let requests = [];
 
 beforeAll(async () => {
