@@ -25,9 +25,9 @@ export interface Search {
   readonly showsInput?: boolean;
   /**
    * For a descending search by prefixes alone. It then wants only the last entry of each stream up to the seq
-   * `at`, and none of the streams in `except`.
+   * `at`, and none of the streams in `except`. `misses` is the number of entries that it has read in vain.
    */
-  readonly lastEntries?: { readonly at: number; readonly except: ReadonlySet<string> };
+  readonly lastEntries?: { readonly at: number; readonly except: ReadonlySet<string>; readonly misses: number };
 }
 
 /** The seqs `from` to `to`, inclusive, and the order in which they are searched. */

@@ -65,6 +65,8 @@ interface Met {
    * other stream is then that stream's last entry. Otherwise the index has to confirm that.
    */
   isComplete: boolean;
+  /** The number of entries that the listing has read, and that were not the last of a listed stream. */
+  misses: number;
 }
 
 /** The result of one slice. */
@@ -98,7 +100,7 @@ export class StreamLists {
   async page(request: StreamsRequest): Promise<StreamsPage | 'overtaken' | null> {
     const { reader, slices } = this;
     const { key, at, from, limit, mayContinue, read = UNPACED } = request;
-    const met = this.paused.get(`${key} ${from}`) ?? { names: new Set<string>(), isComplete: from === at };
+    const met = this.paused.get(`${key} ${from}`) ?? { names: new Set<string>(), isComplete: from === at, misses: 0 };
     this.paused.delete(`${key} ${from}`);
     const deadlineMs = performance.now() + PAGE_MS_MAX;
     const streams: StreamSummary[] = [];
@@ -156,7 +158,7 @@ export class StreamLists {
     const { reader, slices } = this;
     const slice = await readNarrowed(reader, backwards(range), {
       selector: { prefixes: [request.prefix].flat() },
-      lastEntries: { at: request.at, except: met.names },
+      lastEntries: { at: request.at, except: met.names, misses: met.misses },
       // One more than the limit shows whether a further page is needed.
       count: Math.min(request.limit + 1, SLICE_STREAMS_MAX),
       readAll: (all) => slices.readBack(all, previousDensity),
@@ -164,6 +166,7 @@ export class StreamLists {
     if (!request.mayContinue() || (slice.reached === 0 && reader.position().first === range.from)) return null;
     const startMs = performance.now();
     const found = await this.newIn(slice, met, request);
+    met.misses += slice.entries.length - found.streams.length;
     slices.charge(performance.now() - startMs);
     return { ...found, density: densityOf(slice) };
   }

@@ -156,14 +156,17 @@ export class FilterIndex implements FilterLookup {
   }
 
   private async work(pause: Pause): Promise<boolean> {
-    const firstSeq = this.firstSeq;
+    const { firstSeq, droppedSeq } = this;
     this.discard(({ facts }) => facts.last < firstSeq);
-    // The free space is measured once a second, so only one part goes at a time.
     const [oldest] = this.parts;
+    // The names of deleted entries must not outlast them. A part with such names is rewritten if there is room.
+    const outdated = oldest !== undefined && oldest.facts.first <= droppedSeq ? oldest : null;
+    if (outdated !== null && !this.hasRoom(outdated.bytes)) this.discard((part) => part === outdated);
+    // The free space is measured once a second, so only one part goes at a time.
     if (this.log.space?.spares(ROOM_BYTES / 4) === false) this.discard((part) => part === oldest);
     await this.removeStrayFiles();
     if (!this.hasRoom(0)) return false;
-    const due = dueForMerge(this.parts);
+    const due = outdated !== null && outdated === this.parts[0] ? [outdated] : dueForMerge(this.parts);
     if (due.length > 0 && this.hasRoom(due.reduce((sum, { bytes }) => sum + bytes, 0))) {
       await this.merge(due, pause);
       return true;
@@ -174,10 +177,15 @@ export class FilterIndex implements FilterLookup {
     return last < gap.last || this.parts.at(-1)?.facts.last !== last || dueForMerge(this.parts).length > 0;
   }
 
+  /** The seq of the last entry that the store has deleted, or 0 if there is none. */
+  private get droppedSeq(): number {
+    return this.log.outline.seqAt(this.log.store.baseIndex);
+  }
+
   /** The seq of the first entry that is worth indexing. */
   private get firstSeq(): number {
     const { store, outline } = this.log;
-    return Math.max(outline.firstSeqAt(store.hardState.commit), outline.seqAt(store.baseIndex) + 1, this.purgedSeq + 1);
+    return Math.max(outline.firstSeqAt(store.hardState.commit), this.droppedSeq + 1, this.purgedSeq + 1);
   }
 
   /** Returns the ranges of seqs that neither a part nor one of these holes covers, in ascending order. */
@@ -229,12 +237,14 @@ export class FilterIndex implements FilterLookup {
   }
 
   private merge(parts: readonly Part[], pause: Pause): Promise<void> {
-    const { first } = (parts[0] as Part).facts;
+    const { facts: newest } = parts.at(-1) as Part;
+    // A drop may have passed all of these parts by now. The next piece of work then discards the new one.
+    const first = Math.min(Math.max((parts[0] as Part).facts.first, this.droppedSeq + 1), newest.last);
     const logBytes = parts.reduce((sum, { facts }) => sum + facts.logBytes, 0);
-    return this.add({ ...(parts.at(-1) as Part).facts, first, logBytes }, (writer) => merge(parts, writer), pause);
+    return this.add({ ...newest, first, logBytes }, (writer) => merge(parts, first, writer), pause);
   }
 
-  /** Writes a part, which replaces those within its range. `write` yields wherever it may pause. */
+  /** Writes a part, which replaces those that it overlaps. `write` yields wherever it may pause. */
   private async add(
     facts: PartFacts,
     write: (writer: PartWriter) => Iterable<void> | AsyncIterable<void>,
@@ -256,12 +266,13 @@ export class FilterIndex implements FilterLookup {
       const earlier = this.parts.filter((each) => each.facts.last < facts.first);
       this.parts = [...earlier, part, ...this.parts.filter((each) => each.facts.first > facts.last)];
     };
-    const isLarge = facts.last - facts.first + 1 >= SAVED.entries || facts.logBytes >= SAVED.logBytes;
-    if (this.log.files === undefined || !isLarge) return insert(await partInMemory(pieces()));
+    const isLarge = isSaved(facts);
+    const replacesFile = this.parts.some((part) => part.facts.last === facts.last && isSaved(part.facts));
     try {
-      await this.changeFiles(async (files) => insert(await files.save(facts, pieces())));
+      if (this.log.files === undefined || !isLarge) insert(await partInMemory(pieces()));
+      else await this.changeFiles(async (files) => insert(await files.save(facts, pieces())));
     } finally {
-      this.hasStrayFiles = true;
+      this.hasStrayFiles ||= isLarge || replacesFile;
       await this.removeStrayFiles();
     }
   }
@@ -304,6 +315,10 @@ export class FilterIndex implements FilterLookup {
     this.fileChanges = changed.catch(() => undefined);
     return changed;
   }
+}
+
+function isSaved({ first, last, logBytes }: PartFacts): boolean {
+  return last - first + 1 >= SAVED.entries || logBytes >= SAVED.logBytes;
 }
 
 async function partInMemory(pieces: AsyncIterable<Buffer>): Promise<Part | null> {

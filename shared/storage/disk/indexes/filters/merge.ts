@@ -32,21 +32,20 @@ export function dueForMerge(parts: readonly Part[]): readonly Part[] {
 
 interface Source {
   readonly part: Part;
-  /** The number of entries in the earlier parts of the merge. */
+  /** Added to this part's offsets, it gives those of the new part. */
   readonly shift: number;
   groups: Groups;
   nextBlock: number;
 }
 
 /**
- * Writes the postings of adjacent parts. It yields wherever the caller may pause. Rejects with an
- * `UnusablePart`.
+ * Writes the postings of adjacent parts from the seq `first` on. It yields wherever the caller may pause.
+ * Rejects with an `UnusablePart`.
  */
-export async function* merge(parts: readonly Part[], writer: PartWriter): AsyncGenerator<void> {
-  const origin = (parts[0] as Part).facts.first;
+export async function* merge(parts: readonly Part[], first: number, writer: PartWriter): AsyncGenerator<void> {
   const sources: Source[] = [];
   for (const part of parts) {
-    const source = { part, shift: part.facts.first - origin, groups: new Groups(new Uint8Array(0)), nextBlock: 0 };
+    const source = { part, shift: part.facts.first - first, groups: new Groups(new Uint8Array(0)), nextBlock: 0 };
     if (await refill(source)) sources.push(source);
   }
   while (sources.length > 0) {
@@ -74,8 +73,10 @@ function copyGroups(sources: readonly Source[], writer: PartWriter): Source {
       if (source.groups.isBefore(least.groups)) least = source;
     }
     const { groups, shift } = least;
-    writer.setTerm(groups.term, 0, groups.termLength);
-    for (let offset = groups.nextOffset(); offset > 0; offset = groups.nextOffset()) writer.add(shift + offset);
+    let offset = groups.nextOffset();
+    while (offset > 0 && shift + offset <= 0) offset = groups.nextOffset();
+    if (offset > 0) writer.setTerm(groups.term, 0, groups.termLength);
+    for (; offset > 0; offset = groups.nextOffset()) writer.add(shift + offset);
     if (!groups.next()) return least;
   }
 }

@@ -8,6 +8,8 @@ import { type Condition, compareStart } from './terms';
 
 /** The most bytes that are decoded for one condition. They take some tens of milliseconds. */
 const CONDITION_BYTES_MAX = 4 * 2 ** 20;
+/** The most names that are decoded for one part. Each costs about as much as scanning an entry. */
+const NAMES_MAX = 2 ** 15;
 /** Decoding this many bytes of a part costs about as much as reading and checking one entry. */
 const BYTES_PER_ENTRY = 400;
 /** The approximate number of matches that one step of a reader wants. */
@@ -17,7 +19,9 @@ const DENSITY_MAX = 0.5;
 
 /** Returns null if the part should be scanned. A condition that is too costly is left to the caller's filter. */
 export async function offsetsIn(part: Part, conditions: readonly Condition[]): Promise<Uint32Array | null> {
-  const costs = conditions.map((condition) => costOf(part, condition)).sort((a, b) => a.bytes - b.bytes);
+  const costs = conditions
+    .map((condition) => ({ condition, ...costOf(part, condition) }))
+    .sort((a, b) => a.bytes - b.bytes);
   let found: Uint32Array | null = null;
   for (const { condition, bytes, postings } of costs) {
     if (found?.length === 0) break;
@@ -32,7 +36,7 @@ export async function offsetsIn(part: Part, conditions: readonly Condition[]): P
 
 /** Returns exactly the entries that have a term for the condition, whatever that costs. */
 export async function offsetsOf(part: Part, condition: Condition): Promise<Uint32Array> {
-  const offsets = new Uint32Array(condition.reduce((sum, term) => sum + part.postingsIn(part.blocksOf(term)), 0));
+  const offsets = new Uint32Array(part.sizeOf(condition.map((term) => part.blocksOf(term))).postings);
   let count = 0;
   let isAscending = true;
   await visitGroups(part, condition, (groups) => {
@@ -45,17 +49,31 @@ export async function offsetsOf(part: Part, condition: Condition): Promise<Uint3
   return isAscending ? found : found.sort().filter((offset, at) => at === 0 || offset !== found[at - 1]);
 }
 
+interface LastOffsetsSearch {
+  readonly offsetMax: number;
+  /** Whether a stream is wanted. It is called only for streams that have an entry up to `offsetMax`. */
+  readonly isNew: (name: string) => boolean;
+  /** The number of streams that the reader wants. */
+  readonly count: number;
+  /** The number of entries that the reader has read in vain. */
+  readonly misses: number;
+}
+
 /**
- * Returns the last entry up to `offsetMax` of each stream that meets the condition, and for whose name `isNew`
- * returns true. `isNew` is called only for streams that have such an entry. Returns null if the part should be
- * scanned.
+ * Returns the last entry up to `offsetMax` of each wanted stream that meets the condition. Returns null if the
+ * part should be scanned.
  */
 export async function lastOffsetsIn(
   part: Part,
   condition: Condition,
-  { offsetMax, isNew }: { readonly offsetMax: number; readonly isNew: (name: string) => boolean },
+  { offsetMax, isNew, count, misses }: LastOffsetsSearch,
 ): Promise<Uint32Array | null> {
-  if (costOf(part, condition).bytes > CONDITION_BYTES_MAX) return null;
+  const { bytes, groups } = costOf(part, condition);
+  // Where a part has many streams, a short scan finds enough of them. That is not so if the reader has met most
+  // of them already, which its misses show.
+  const entriesToScan = Math.max(part.entries * Math.min(1, count / groups), misses);
+  const isWorthwhile = groups + bytes / BYTES_PER_ENTRY <= entriesToScan;
+  if (!isWorthwhile || groups > NAMES_MAX || bytes > CONDITION_BYTES_MAX) return null;
   // A long list is split into several groups, of which the later replaces the earlier.
   const lastOffsets = new Map<string, number>();
   await visitGroups(part, condition, (groups) => {
@@ -70,13 +88,9 @@ export async function lastOffsetsIn(
 }
 
 /** Counts only the blocks that have no other terms. The two at the ends are the least that any lookup costs. */
-function costOf(part: Part, condition: Condition): { condition: Condition; bytes: number; postings: number } {
-  const inner = condition.map((term): Blocks => {
-    const { start, end } = part.blocksOf(term);
-    return { start: start + 1, end: end - 1 };
-  });
-  const bytes = inner.reduce((sum, blocks) => sum + part.bytesIn(blocks), 0);
-  return { condition, bytes, postings: inner.reduce((sum, blocks) => sum + part.postingsIn(blocks), 0) };
+function costOf(part: Part, condition: Condition): ReturnType<Part['sizeOf']> {
+  const inner = ({ start, end }: Blocks): Blocks => ({ start: start + 1, end: end - 1 });
+  return part.sizeOf(condition.map((term) => inner(part.blocksOf(term))));
 }
 
 async function visitGroups(part: Part, condition: Condition, visit: (groups: Groups) => void): Promise<void> {

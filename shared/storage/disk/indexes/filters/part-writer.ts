@@ -15,6 +15,7 @@ export class PartWriter {
   private blockStart = 0;
   private takenBytes = 0;
   private postings = 0;
+  private groups = 0;
   private readonly rows: BlockRow[] = [];
   private firstTerm: Uint8Array = new Uint8Array(0);
   private readonly term = new Uint8Array(TERM_BYTES_MAX);
@@ -79,6 +80,7 @@ export class PartWriter {
     const { buffer, term, termLength } = this;
     const isFirst = this.end === this.blockStart;
     if (isFirst) this.firstTerm = term.slice(0, termLength);
+    this.groups += 1;
     const shared = isFirst ? 0 : this.shared;
     let { end } = this;
     buffer[end++] = shared;
@@ -94,9 +96,9 @@ export class PartWriter {
 
   private endBlock(): void {
     this.endGroup();
-    const { buffer, end, postings, firstTerm } = this;
+    const { buffer, end, postings, groups, firstTerm } = this;
     const crc = crc32(buffer.subarray(this.blockStart, end));
-    this.rows.push({ end: this.takenBytes + end, crc, postings, firstTerm });
+    this.rows.push({ end: this.takenBytes + end, crc, postings, groups, firstTerm });
     this.blockStart = end;
     if (end + BLOCK_BYTES_MAX <= buffer.length) return;
     this.buffer = Buffer.allocUnsafe(2 * buffer.length);

@@ -3,8 +3,8 @@
  * never changes. It has these bytes, in a file or in memory:
  *
  *     blocks    groups, in the order of their terms. A block ends after about 4 KiB, even inside a group.
- *     table     for each block four numbers: its end, its CRC-32, the postings up to its end, and the end of
- *               its first term in `terms`
+ *     table     for each block five numbers: its end, its CRC-32, the postings and the groups up to its end,
+ *               and the end of its first term in `terms`
  *     terms     the first term of each block
  *     facts     `PartFacts` as JSON, with the format and the number of blocks
  *     trailer   three numbers: the size of `facts`, the size from `table` to `facts`, and the CRC-32 of those
@@ -25,8 +25,8 @@ import { compareStart } from './terms';
 
 /** Raise this if the bytes or the terms change. Parts of another format are deleted, and built again. */
 const FORMAT = 1;
-const ROW_BYTES = 16;
-const [END, CRC, POSTINGS, TERM_END] = [0, 4, 8, 12];
+const ROW_BYTES = 20;
+const [END, CRC, POSTINGS, GROUPS, TERM_END] = [0, 4, 8, 12, 16];
 const TRAILER_BYTES = 12;
 
 export interface PartFacts {
@@ -36,7 +36,7 @@ export interface PartFacts {
   readonly last: number;
   /** The record of the entry `last`. A log that has it also has all other entries (Raft: log matching). */
   readonly position: { readonly index: number; readonly epoch: number; readonly reign: string };
-  /** The total size of those entries. */
+  /** The total size of those entries. It still includes any that a rewrite of the part has left out. */
   readonly logBytes: number;
 }
 
@@ -53,6 +53,7 @@ export interface BlockRow {
   readonly end: number;
   readonly crc: number;
   readonly postings: number;
+  readonly groups: number;
   readonly firstTerm: Uint8Array;
 }
 
@@ -70,11 +71,12 @@ export class UnusablePart extends Error {
 export function encodeFooter(rows: readonly BlockRow[], facts: PartFacts): Buffer {
   const table = Buffer.alloc(rows.length * ROW_BYTES);
   let termEnd = table.length;
-  for (const [at, { end, crc, postings, firstTerm }] of rows.entries()) {
+  for (const [at, { end, crc, postings, groups, firstTerm }] of rows.entries()) {
     termEnd += firstTerm.length;
     table.writeUInt32LE(end, at * ROW_BYTES + END);
     table.writeUInt32LE(crc, at * ROW_BYTES + CRC);
     table.writeUInt32LE(postings, at * ROW_BYTES + POSTINGS);
+    table.writeUInt32LE(groups, at * ROW_BYTES + GROUPS);
     table.writeUInt32LE(termEnd, at * ROW_BYTES + TERM_END);
   }
   const json = Buffer.from(JSON.stringify({ format: FORMAT, blockCount: rows.length, ...facts }));
@@ -128,12 +130,14 @@ export class Part {
     return { start: Math.max(0, firstNotBefore - 1), end };
   }
 
-  bytesIn({ start, end }: Blocks): number {
-    return end > start ? this.before(end, END) - this.before(start, END) : 0;
-  }
-
-  postingsIn({ start, end }: Blocks): number {
-    return end > start ? this.before(end, POSTINGS) - this.before(start, POSTINGS) : 0;
+  /** Returns the total size of some ranges of blocks. */
+  sizeOf(ranges: readonly Blocks[]): { readonly bytes: number; readonly postings: number; readonly groups: number } {
+    const sum = (column: number): number =>
+      ranges.reduce(
+        (total, { start, end }) => total + (end > start ? this.before(end, column) - this.before(start, column) : 0),
+        0,
+      );
+    return { bytes: sum(END), postings: sum(POSTINGS), groups: sum(GROUPS) };
   }
 
   /** Reads and verifies blocks. Rejects with an `UnusablePart`. */

@@ -54,7 +54,7 @@ export class Proposer {
   }
 
   /** Returns the function that looks a part up for this search, or null if the search selects every entry. */
-  private lookUpOf({ selector, lastEntries }: Search): ((part: Part) => Promise<Uint32Array | null>) | null {
+  private lookUpOf({ selector, count, lastEntries }: Search): ((part: Part) => Promise<Uint32Array | null>) | null {
     const conditions = conditionsOf(selector);
     const [condition] = conditions;
     if (condition === undefined) return null;
@@ -65,7 +65,8 @@ export class Proposer {
     // The parts are asked from the newest one on, so a stream's first part has its last entry.
     const met = new Set<string>();
     const isNew = (name: string): boolean => !lastEntries.except.has(name) && !met.has(name) && met.add(name).size > 0;
-    return (part) => lastOffsetsIn(part, condition, { offsetMax: lastEntries.at - part.facts.first + 1, isNew });
+    const { at, misses } = lastEntries;
+    return (part) => lastOffsetsIn(part, condition, { offsetMax: at - part.facts.first + 1, isNew, count, misses });
   }
 
   /** Returns the part that covers the seq, or the stretch between two parts in which it lies. */

@@ -42,6 +42,22 @@ test('merges its files, keeps them over a restart, and leaves a term of every en
   expect((await log.proposed({ prefixes: ['other', 'secret'], types: ['none'] })).seqs).toEqual([]);
 });
 
+test('the last entries of many streams are scanned for, until the reader has read too much in vain', async () => {
+  const log = await indexedLog();
+  const propose = (prefix, misses) =>
+    log.store.filters.propose(
+      { from: 1, to: SAVED, order: 'desc' },
+      {
+        selector: { prefixes: [prefix] },
+        count: 2,
+        lastEntries: { at: 4_000, except: new Set(['other-3999']), misses },
+      },
+    );
+  expect((await propose('secret', 0)).seqs).toEqual([3_001]);
+  expect((await propose('', 0)).seqs).toBeNull();
+  expect((await propose('', SAVED)).seqs).toEqual([3_999, 3_998]);
+});
+
 test('a flipped bit anywhere in a file hides no entry, and the part is built again', async () => {
   const log = await indexedLog();
   await log.store.close();
@@ -149,11 +165,16 @@ describe('the names of purged entries', () => {
   });
 });
 
-test('a trim deletes the files of trimmed entries', async () => {
-  const log = await indexedLog(2);
-  await log.trim(SAVED + 10, false);
+test.each([3 * SAVED, SAVED + 100])('of %i entries, those that retention has deleted leave no name', async (count) => {
+  const log = await IndexedLog.create(1, { segmentBytes: 1_000 });
+  await log.append(1_000, (at) => ({ stream: at === 5 ? 'secret-1' : 'kept-1' }));
+  await log.append(count - 1_000, (at) => ({ stream: at === 0 || at === count - 1_001 ? 'kept-1' : 'other' }));
   await log.index();
-  expect(log.files).toEqual([`${FOLDER}/0000000000004097-0000000000008192.part`]);
+  await log.trim(1_001, false);
+  expect(hasSecret(log)).toBe(true);
+  await log.index(1);
+  expect([hasSecret(log), log.store.filters.status.pendingEntries]).toEqual([false, 0]);
+  expect(await log.proposed({ prefixes: ['kept'] })).toEqual({ seqs: [1_001, count], scanned: 0 });
 });
 
 test('the index stops growing on a nearly full disk, and then gives its space up', async () => {
