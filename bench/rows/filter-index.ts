@@ -2,7 +2,11 @@
  * Measures queries by filter at a sole master: beside PostgreSQL, beside appends, and in a longer log. It also
  * measures what the filter index costs. One caller asks through the client, and parses every entry.
  */
+import { createReadStream, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { setTimeout as pause } from 'node:timers/promises';
+import { nullIfMissing } from '#process/system-error';
 import { UNIT_STREAMS_MAX } from '#protocol/stream';
 import { type BenchCluster, eventually } from '../cluster';
 import { digits } from '../digits';
@@ -51,6 +55,7 @@ async function besidePostgres(context: BenchContext, log: TenantLog, sandbox: Pe
   const ours = askOf(cluster);
   const rows = [await diskRow(cluster, log)];
   for (const kind of log.kinds) {
+    for (const folder of [cluster.master.dataDir, sandbox.directory]) await warm(folder);
     const [found, expected] = [await ours(kind.queryOf(1)), await theirs(kind.queryOf(1))];
     if (found !== expected || found === 0) throw new Error(`${kind.title}: we found ${found}, PostgreSQL ${expected}`);
     const sides = [{ ask: ours }, { ask: theirs }, { ask: ours, beside: steadyAppends(cluster) }];
@@ -85,7 +90,9 @@ export const filterLength: Row = {
     const rows: RowResult[] = [];
     for (const [at, kind] of long.kinds.entries()) {
       if (kind.id === 'common-type') continue;
+      await warm(small.master.dataDir);
       const [shortMs = 0] = await timesOf(context, short.kinds[at] as QueryKind, [{ ask: askOf(small) }]);
+      await warm(large.master.dataDir);
       const [longMs = 0] = await timesOf(context, kind, [{ ask: askOf(large) }]);
       const row = { id: `${this.id}-${kind.id}`, title: `${kind.title}, in ${10 * entries} entries` };
       rows.push(slowdownRow(row, longMs, { what: `in ${entries}`, value: shortMs }));
@@ -119,13 +126,16 @@ async function appendRows(context: BenchContext, log: TenantLog): Promise<RowRes
     sides.push({ cluster, members, single: [] as number[], bulk: [] as number[] });
   }
   for (let round = 0; round < 2 * ROUNDS; round += 1)
-    for (const { cluster, members, single, bulk } of inOrderOf(round, sides)) {
+    for (const { cluster, members, bulk } of inOrderOf(round, sides)) {
       const startMs = performance.now();
       await appendLines(cluster, entries, { members });
       await indexed(cluster);
       bulk.push(Math.round((1_000 * entries) / (performance.now() - startMs)));
-      single.push(await rateOf(cluster, { members })(context.seconds));
     }
+  // The merges that follow the bulk appends end during the first of these rounds, which does not count.
+  for (let round = 0; round <= 2 * ROUNDS; round += 1)
+    for (const { cluster, members, single } of inOrderOf(round, sides))
+      single.push(await rateOf(cluster, { members })(context.seconds));
   const memory = sides.map(({ cluster }) => Math.max(...cluster.nodes.map((node) => node.peakRssBytes())) >> 20);
   for (const { cluster } of sides) await cluster.stop();
   const rowOf = (id: string, title: string, unit: string, values: readonly number[]): RowResult => ({
@@ -137,7 +147,7 @@ async function appendRows(context: BenchContext, log: TenantLog): Promise<RowRes
       'single',
       'single appends',
       'entries/s',
-      sides.map(({ single }) => median(single)),
+      sides.map(({ single }) => median(single.slice(1))),
     ),
     rowOf(
       'bulk',
@@ -161,6 +171,14 @@ async function indexed(cluster: BenchCluster): Promise<void> {
   await cluster.agreed();
   for (const node of cluster.nodes)
     await eventually(`${node.id} has indexed its log`, async () => !(await node.health()).filterIndex?.pendingEntries);
+}
+
+/** Reads a folder's files into the page cache. Some virtual machines empty that cache within minutes. */
+async function warm(folder: string): Promise<void> {
+  for (const file of readdirSync(folder, { recursive: true, withFileTypes: true }).filter((each) => each.isFile()))
+    await finished(createReadStream(join(file.parentPath, file.name), { highWaterMark: 2 ** 20 }).resume()).catch(
+      nullIfMissing,
+    );
 }
 
 function askOf({ dist, master }: BenchCluster): Ask {

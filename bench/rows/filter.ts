@@ -1,4 +1,4 @@
-/** What a filter costs: the rate of its scan, and that of appends beside it. */
+/** What a filtered read costs: the rate at which it covers the log, and that of appends beside it. */
 import type { RlogClient } from '#client/index';
 import type { ReadOptions } from '#client/read/read';
 import { appendLines } from '../load/fill';
@@ -15,7 +15,7 @@ const APPENDS = [
 
 export const filter: Row = {
   id: 'filter',
-  title: 'scan for a prefix that matches 1 %',
+  title: 'a read by a prefix that matches 1 %',
   async measure(context) {
     const cluster = await context.newCluster(2);
     const appended = context.isQuick ? 100_000 : 1_000_000;
@@ -30,7 +30,7 @@ export const filter: Row = {
       const appends = rateOf(cluster, { lines });
       const scan = (signal: AbortSignal): Promise<number> => countOf(log.read({ ...ONE_PERCENT, signal }));
       const compared = await inPairs(context, beside(scan, appends), 'alone', appends);
-      const row = { id: `${this.id}-appends-${lines}`, title: `${title} beside that scan`, unit: 'entries/s' };
+      const row = { id: `${this.id}-appends-${lines}`, title: `${title} beside that read`, unit: 'entries/s' };
       rows.push({ ...row, ...compared, floor: 0.7, goal: 0.8 });
     }
     await cluster.stop();

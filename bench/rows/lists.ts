@@ -42,10 +42,15 @@ export const lists: Row = {
           timeOf(CONSUMERS, async () => (await log.consumers()).length),
           some,
         ],
-        ['all', 'all streams', timeOf(streams, whole), timeOf(0, () => countOf(log.read({ prefix: 'none' })))],
+        ['all', 'all streams', timeOf(streams, whole), timeOf(entries, () => countOf(log.read()))],
       ] as const;
       for (const [id, title, measure, other] of compared) {
-        const pair = await inPairs(context, measure, other === some ? `reading ${READ} entries` : 'a scan', other);
+        const pair = await inPairs(
+          context,
+          measure,
+          other === some ? `reading ${READ} entries` : 'reading the log',
+          other,
+        );
         const row = { id: `lists-${layout}-${id}`, title: `${title}, ${layout}`, unit: 'ms', lessIsBetter: true };
         rows.push({ ...row, ...pair, floor: other === some ? 1 : 2 });
       }
