@@ -2,10 +2,7 @@
 import { RlogError } from '../errors';
 import { argumentError, type Names } from '../options';
 
-/**
- * Selects some of the entries of a read or a tail. An entry must match every option that is given. No index
- * serves a filter, so the node scans the log.
- */
+/** Selects some of the entries of a read or a tail. An entry must match every option that is given. */
 export interface Filter {
   /** Selects the entries of streams whose name begins with this prefix, or with any of up to 32 prefixes. */
   readonly prefix?: string | readonly string[] | undefined;
