@@ -145,7 +145,8 @@ export class FilterIndex implements FilterLookup {
     if (seq > this.purgedSeq) this.generation += 1;
     this.purgedSeq = Math.max(this.purgedSeq, seq);
     this.discard(({ facts }) => facts.first <= seq);
-    await this.changeFiles((files) => files.keepOnly(this.parts, true));
+    this.log.files?.clearCache();
+    if (this.hasStrayFiles) await this.changeFiles((files) => files.keepOnly(this.parts, true));
   }
 
   /** Resolves when no file is being changed any more. */
@@ -268,11 +269,12 @@ export class FilterIndex implements FilterLookup {
     };
     const isLarge = isSaved(facts);
     const replacesFile = this.parts.some((part) => part.facts.last === facts.last && isSaved(part.facts));
+    // The new file counts as stray until it is complete, so that a purge waits for it.
+    this.hasStrayFiles ||= isLarge || replacesFile;
     try {
       if (this.log.files === undefined || !isLarge) insert(await partInMemory(pieces()));
       else await this.changeFiles(async (files) => insert(await files.save(facts, pieces())));
     } finally {
-      this.hasStrayFiles ||= isLarge || replacesFile;
       await this.removeStrayFiles();
     }
   }

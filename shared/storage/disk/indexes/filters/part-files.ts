@@ -63,18 +63,21 @@ export class PartFiles {
 
   /**
    * Removes the files of all other parts.
-   * @param isPurge makes the removals durable, and removes the parts' bytes from the cache too
+   * @param isDurable whether they must stay removed after a power loss
    */
-  async keepOnly(parts: readonly Part[], isPurge: boolean): Promise<void> {
+  async keepOnly(parts: readonly Part[], isDurable: boolean): Promise<void> {
     const { fileSystem, directory, lock } = this;
     const kept = new Set(parts.map(({ facts }) => partName(facts)));
     for (const name of (await this.names()).filter((each) => !kept.has(each))) {
       lock.check();
       await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
     }
-    if (!isPurge) return;
+    if (isDurable) await fileSystem.syncDirectory(directory).catch(nullIfMissing);
+  }
+
+  /** The cache may still hold names from parts that were removed. */
+  clearCache(): void {
     this.cache.clear();
-    await fileSystem.syncDirectory(directory).catch(nullIfMissing);
   }
 
   private async names(): Promise<readonly string[]> {
