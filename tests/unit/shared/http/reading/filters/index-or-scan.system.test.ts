@@ -10,7 +10,7 @@ import { isBookkeeping } from '#protocol/bookkeeping';
 import { beyondCiSample } from '#tests/support/ci-sample';
 import { EventParser } from '#tests/support/http/event-stream';
 import { HttpService, LogLines } from '#tests/support/http/http-service';
-import { HEADERS, IndexedLog, PREFIXES, TYPES } from '../../../storage/disk/indexes/filters/indexed-log';
+import { HEADERS, IndexedLog, PREFIXES, TYPES } from '#tests/unit/shared/storage/disk/indexes/filters/indexed-log';
 
 const FIRST_SEED = Number(process.env.SIM_SEED ?? 1);
 const ROUNDS = 14;
