@@ -98,7 +98,9 @@ export class Dropping {
 
   private async dropExactly(index: number): Promise<void> {
     const { log, outline, files, indexes, setAside, changeSmallFiles } = this.parts;
-    await this.parts.filters.purgeUpTo(outline.seqAt(index));
+    // The filter index goes first, because that frees space. If it fails, the entries are dropped even so.
+    const purgingFilters = this.parts.filters.purgeUpTo(outline.seqAt(index));
+    await purgingFilters.catch(() => undefined);
     // Only an operator's purge erases the names of consumers.
     this.hasPurgedNames = indexes.consumers.purgeBelow(outline.purgeAt(files.hardState.commit)) || this.hasPurgedNames;
     if (this.hasPurgedNames) {
@@ -122,6 +124,7 @@ export class Dropping {
       // drop has removed that hole. The split may also have set aside another file (segments/rewrite.ts).
       unpurgedFolder = await purgeSetAside();
     }
+    await purgingFilters;
     if (unpurgedFolder !== undefined) throw repairingFault(`${unpurgedFolder} has an unreadable file`);
   }
 

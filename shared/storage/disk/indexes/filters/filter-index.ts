@@ -10,7 +10,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import type { DiskSpace } from '#storage/disk/io/disk-space';
 import type { FilterIndexStatus, FilterLookup, Proposal, Search, SeqRange } from '#storage/filter-lookup';
 import type { LogStore } from '#storage/log-store';
-import { isOutOfDescriptors } from '#storage/storage-fault';
+import { isOutOfDescriptors, isOutOfSpace, storageFault } from '#storage/storage-fault';
 import { Batch } from './batch';
 import { dueForMerge, merge } from './merge';
 import { Part, type PartFacts, UnusablePart } from './part';
@@ -33,6 +33,11 @@ const WRITE_BYTES = 256 * 1024;
  * is left, before appends are refused.
  */
 const ROOM_BYTES = 64 * 2 ** 20;
+/**
+ * After the index has given space up, or was refused some, it does not grow for this long. Under a quota the
+ * disk seems to have room, and the index would at once take back what appends or a snapshot need.
+ */
+const HOLD_MS = 5 * 60_000;
 
 /** Lets other work run. The index calls it after every few milliseconds of its own work. */
 export type Pause = () => Promise<void>;
@@ -49,7 +54,7 @@ export interface FilterIndexParts {
   readonly onUnusable?: (what: string) => void;
 }
 
-/** Ends the work on a part whose entries may no longer be those of the log. */
+/** Ends the work on a part whose entries may no longer be those of the log, or whose space is needed. */
 class Outdated extends Error {}
 
 export class FilterIndex implements FilterLookup {
@@ -60,6 +65,9 @@ export class FilterIndex implements FilterLookup {
   private readonly proposer = new Proposer(() => this.parts);
   /** The entries up to this seq are being purged, and must not be indexed again. */
   private purgedSeq = 0;
+  /** The files are known to have no entry up to this seq. */
+  private cleanSeq = 0;
+  private heldUntilMs = 0;
   /** Rises with each truncation and purge, and so ends the work that is under way. */
   private generation = 0;
   /** Whether there may be a file that belongs to no part. */
@@ -80,7 +88,7 @@ export class FilterIndex implements FilterLookup {
   get status(): FilterIndexStatus {
     const pendingEntries = this.gaps([]).reduce((sum, { first, last }) => sum + last - first + 1, 0);
     const bytes = this.parts.reduce((sum, part) => sum + part.bytes, 0);
-    const obstacle = this.hasRoom(0) ? this.failure : 'the disk has too little free space';
+    const obstacle = this.failure ?? (this.hasRoom(0) ? null : 'the disk has, or has just had, too little free space');
     return { pendingEntries, bytes, ...(obstacle !== null && pendingEntries > 0 && { obstacle }) };
   }
 
@@ -121,14 +129,15 @@ export class FilterIndex implements FilterLookup {
     const { generation } = this;
     const pauseUnlessOutdated: Pause = async () => {
       await pause();
-      if (generation !== this.generation) throw new Outdated();
+      if (generation !== this.generation || this.isShortOfSpace) throw new Outdated();
     };
     try {
       const hasWorked = !this.closed.aborted && (await this.work(pauseUnlessOutdated));
       this.failure = null;
       return hasWorked;
     } catch (error) {
-      if (generation !== this.generation || this.discardUnusable(error)) return false;
+      if (error instanceof Outdated || generation !== this.generation || this.discardUnusable(error)) return false;
+      if (isOutOfSpace(storageFault('', error))) this.heldUntilMs = performance.now() + HOLD_MS;
       this.failure = (error as Error).message;
       throw error;
     }
@@ -142,11 +151,13 @@ export class FilterIndex implements FilterLookup {
 
   /** Durably removes the names and hashes of the entries up to `seq`. Rejects with the system error. */
   async purgeUpTo(seq: number): Promise<void> {
-    if (seq > this.purgedSeq) this.generation += 1;
+    if (seq <= this.cleanSeq) return;
+    this.generation += 1;
     this.purgedSeq = Math.max(this.purgedSeq, seq);
     this.discard(({ facts }) => facts.first <= seq);
     this.log.files?.clearCache();
     if (this.hasStrayFiles) await this.changeFiles((files) => files.keepOnly(this.parts, true));
+    this.cleanSeq = Math.max(this.cleanSeq, seq);
   }
 
   /** Resolves when no file is being changed any more. */
@@ -164,10 +175,20 @@ export class FilterIndex implements FilterLookup {
     const outdated = oldest !== undefined && oldest.facts.first <= droppedSeq ? oldest : null;
     if (outdated !== null && !this.hasRoom(outdated.bytes)) this.discard((part) => part === outdated);
     // The free space is measured once a second, so only one part goes at a time.
-    if (this.log.space?.spares(ROOM_BYTES / 4) === false) this.discard((part) => part === oldest);
+    if (this.isShortOfSpace && oldest !== undefined) {
+      this.discard((part) => part === oldest);
+      this.heldUntilMs = performance.now() + HOLD_MS;
+    }
     await this.removeStrayFiles();
     if (!this.hasRoom(0)) return false;
-    const due = outdated !== null && outdated === this.parts[0] ? [outdated] : dueForMerge(this.parts);
+    if (outdated !== null && outdated === this.parts[0]) {
+      await this.merge([outdated], pause).finally(() => {
+        this.discard((part) => part === outdated);
+        return this.removeStrayFiles();
+      });
+      return true;
+    }
+    const due = dueForMerge(this.parts);
     if (due.length > 0 && this.hasRoom(due.reduce((sum, { bytes }) => sum + bytes, 0))) {
       await this.merge(due, pause);
       return true;
@@ -280,7 +301,11 @@ export class FilterIndex implements FilterLookup {
   }
 
   private hasRoom(bytes: number): boolean {
-    return this.log.space?.spares(ROOM_BYTES + bytes) !== false;
+    return performance.now() >= this.heldUntilMs && this.log.space?.spares(ROOM_BYTES + bytes) !== false;
+  }
+
+  private get isShortOfSpace(): boolean {
+    return this.log.space?.spares(ROOM_BYTES / 4) === false;
   }
 
   private discard(isDiscarded: (part: Part) => boolean): void {

@@ -11,6 +11,11 @@ const seqsOf = (log, stream) =>
   log.entries.filter((entry) => entry.seq >= log.first && entry.stream === stream).map(({ seq }) => seq);
 const hasSecret = (log) => log.files.some((path) => log.fileSystem.contentOf(path).includes('ecret-1'));
 
+function passMinutes(minutes) {
+  jest.spyOn(performance, 'now').mockReturnValue(performance.now() + minutes * 60_000);
+}
+afterEach(() => jest.restoreAllMocks());
+
 async function indexedLog(parts = 1, options = {}) {
   const log = await IndexedLog.create(1, options);
   for (let part = 0; part < parts; part += 1) {
@@ -50,12 +55,12 @@ test('the last entries of many streams are scanned for, until the reader has rea
       {
         selector: { prefixes: [prefix] },
         count: 2,
-        lastEntries: { at: 4_000, except: new Set(['other-3999']), misses },
+        lastEntries: { at: 3_999, except: new Set(['other-3997']), misses },
       },
     );
   expect((await propose('secret', 0)).seqs).toEqual([3_001]);
   expect((await propose('', 0)).seqs).toBeNull();
-  expect((await propose('', SAVED)).seqs).toEqual([3_999, 3_998]);
+  expect((await propose('', SAVED)).seqs).toEqual([3_999, 3_997]);
 });
 
 test('a flipped bit anywhere in a file hides no entry, and the part is built again', async () => {
@@ -191,6 +196,9 @@ test('the index stops growing on a nearly full disk, and then gives its space up
   expect(log.files).toEqual([]);
   disk.freeBytes = Number.POSITIVE_INFINITY;
   await log.index();
+  expect(log.files).toEqual([]);
+  passMinutes(5);
+  await log.index();
   expect(log.store.filters.status).toEqual({ pendingEntries: 0, bytes: log.fileSystem.sizeOf(log.files[0]) });
 });
 
@@ -201,6 +209,7 @@ test('a refused write leaves no file and a working store, and is named in the st
   await expect(log.index()).rejects.toThrow('ENOSPC');
   expect([log.files, log.store.filters.status.obstacle]).toEqual([[], expect.stringContaining('ENOSPC')]);
   log.fileSystem.space = Number.POSITIVE_INFINITY;
+  passMinutes(5);
   await log.append(1);
   await log.index();
   expect(log.store.filters.status.pendingEntries).toBe(0);
