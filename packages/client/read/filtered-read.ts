@@ -10,7 +10,7 @@
  * so that the node searches while the client parses.
  */
 import type { Entry } from '../answers';
-import { cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { AbortedError, cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { ReadGuards } from '../transport/call';
 import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
@@ -70,6 +70,7 @@ interface PageRequest {
   /** Resolves when the first large answer begins. A retry may still replace that answer. */
   readonly begun: Promise<Rest>;
   readonly iteration: Iteration;
+  hasFailed: boolean;
 }
 
 /** Parsing this many entries takes longer than a request. */
@@ -93,11 +94,11 @@ export class FilteredRead {
     let ahead: PageRequest | null = null;
     try {
       do {
-        const current: PageRequest = ahead ?? this.request(rest);
+        // A request that has failed while the caller was busy is made again, because its outage may be over.
+        const current: PageRequest = ahead === null || ahead.hasFailed ? this.request(rest) : ahead;
         iteration?.watch(() => current.iteration.abandon());
         const begun = await Promise.race([current.page.then(() => null), current.begun]);
-        // `pageLimit` is finite if pages have broken off. The next one then waits to see how this one ends.
-        ahead = begun !== null && hasMore(begun) && !Number.isFinite(this.pageLimit) ? this.request(begun) : null;
+        ahead = begun !== null && hasMore(begun) ? this.request(begun) : null;
         const page: Page = await current.page;
         if (page.rest !== begun) {
           ahead?.iteration.abandon();
@@ -129,9 +130,11 @@ export class FilteredRead {
     const page = onlyOne(
       source.nodes.stream(() => this.spec(rest), read, { ...call, signal, iteration, wait: 'bounded' }),
     );
-    // The caller may end the read before it needs this page.
-    page.catch(() => undefined);
-    return { page, begun, iteration };
+    const request = { page, begun, iteration, hasFailed: false };
+    page.catch(() => {
+      request.hasFailed = true;
+    });
+    return request;
   }
 
   private spec(rest: Rest | null): RequestSpec {
@@ -206,7 +209,8 @@ export class FilteredRead {
       if (entries.length === count && isInOrder) return entries;
       throw cutOffError(reply.baseUrl, new Error(`the answer does not have its ${count} entries in order`));
     } catch (error) {
-      if (error instanceof RlogError) this.pageLimit = Math.max(1, Math.min(entries.length, Math.floor(count / 2)));
+      if (error instanceof RlogError && !(error instanceof AbortedError))
+        this.pageLimit = Math.max(1, Math.min(entries.length, Math.floor(count / 2)));
       throw error;
     }
   }
