@@ -4,6 +4,7 @@
  * of the first `KNOWN_MAX` matches are remembered. Further matches are searched for again while the response
  * is sent. If one slice has all matches, as it usually has through the filter index, they are not read again.
  */
+import { ownBytes } from '#protocol/own-bytes';
 import type { Page } from '#protocol/stream-lookup';
 import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
@@ -130,7 +131,7 @@ function addMatches(found: Finding, slice: NarrowedSlice, filter: EntryFilter, l
     found.bytes += end - start;
     if (found.count === limit) break;
   }
-  if (keepsLines) found.lines = bytes.subarray(0, keptBytes);
+  if (keepsLines) found.lines = ownBytes(bytes.subarray(0, keptBytes));
   const { stream, from, to, order } = found.rest;
   const last = found.count === limit ? found.last : slice.reached;
   const passed = order === 'asc' ? last - from + 1 : to - last + 1;
