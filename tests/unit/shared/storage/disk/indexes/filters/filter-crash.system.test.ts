@@ -26,8 +26,11 @@ test('a crash at every operation of a build, a merge and a purge hides no entry'
       await log.open();
       const proposed = new Set((await log.proposed(SELECTOR)).seqs);
       expect([crashAt, kind, matches.filter((seq) => !proposed.has(seq))]).toEqual([crashAt, kind, []]);
-      await log.index();
-      await log.proposed(SELECTOR);
+      // Each of the four parts may be torn, and a merge or a lookup finds one at a time.
+      for (let round = 0; round < 4; round += 1) {
+        await log.index();
+        await log.proposed(SELECTOR);
+      }
       await log.index();
       expect(await log.proposed(SELECTOR)).toEqual({ seqs: matches, scanned: 0 });
       expect(log.files.reduce((sum, path) => sum + log.fileSystem.sizeOf(path), 0)).toBeLessThanOrEqual(
