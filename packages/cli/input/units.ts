@@ -12,7 +12,10 @@ import { InputError, type Remedy } from './input-error';
 import { PendingUnit } from './pending-unit';
 import type { InputEntry, InputUnit } from './produce';
 
-const REMEDY: Remedy = { lead: 'If it was filtered on purpose, as by export --stream or --prefix', options: ['--allow-partial'] };
+const REMEDY: Remedy = {
+  lead: 'If it was filtered on purpose, as by export --stream or --prefix',
+  options: ['--allow-partial'],
+};
 
 /**
  * Yields the units of the input. The first unit may lack its beginning, because a trim or `export --from` can

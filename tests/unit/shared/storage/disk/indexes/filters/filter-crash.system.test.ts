@@ -1,4 +1,4 @@
-import { randomOf } from '../../disk-harness';
+import { randomOf } from '#tests/unit/shared/storage/disk/disk-harness';
 import { IndexedLog } from './indexed-log';
 
 const SELECTOR = { prefixes: ['t12.', 'rare'] };

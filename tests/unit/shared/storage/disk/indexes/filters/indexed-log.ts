@@ -2,8 +2,8 @@
 import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, entryOf } from '#protocol/record';
 import { RecordSource } from '#tests/contract/log-records';
-import { CrashingFileSystem } from '../../crashing-file-system';
-import { DIRECTORY, randomOf, storeOn } from '../../disk-harness';
+import { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
+import { DIRECTORY, randomOf, storeOn } from '#tests/unit/shared/storage/disk/disk-harness';
 
 export const FOLDER = `${DIRECTORY}/filters`;
 export const SIZES = { segmentBytes: 400_000, cacheBytes: 50_000, memtableSize: 50_000 };
