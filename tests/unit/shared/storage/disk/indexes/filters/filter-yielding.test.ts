@@ -32,13 +32,13 @@ test('a merge writes no more once appends are refused for lack of space', async 
 test('a repeated purge, and a close behind it, do not wait for the end of a merge', async () => {
   const log = await logBeforeMerge();
   let pauses = 0;
-  let closing = null;
+  const closings = [];
   await log.store.filters.advance(async () => {
     pauses += 1;
-    closing ??= Promise.all([log.store.dropUpTo(log.store.baseIndex, true), log.store.close()]);
+    if (pauses === 1) closings.push(log.store.dropUpTo(log.store.baseIndex, true), log.store.close());
     await delay(20);
   });
-  await closing;
+  await Promise.all(closings);
   expect(pauses).toBe(1);
 });
 
