@@ -13,6 +13,7 @@ import { digits } from '../digits';
 import { compared, distsOf, inOrderOf, median } from '../load/builds';
 import { appendAll, appendLines } from '../load/fill';
 import { libraryClient } from '../load/library';
+import { warmUp } from '../load/load';
 import { type Query, type QueryKind, type TenantLog, tenantLogs } from '../load/tenant-logs';
 import { PeerSandbox } from '../peers/peer-sandbox';
 import { postgresWith } from '../peers/postgres-filters';
@@ -22,6 +23,8 @@ import { countOf } from './filter';
 
 const ROUNDS = 3;
 const APPENDS_PER_SECOND = 500;
+/** Each side answers this many queries of a rare kind before it is timed. */
+const WARM_UP_QUERIES = 3_000;
 
 /** Resolves with the size of a query's result. */
 type Ask = (query: Query) => Promise<number>;
@@ -214,6 +217,8 @@ async function timesOf(context: BenchContext, kind: QueryKind, given: readonly S
     while (performance.now() - startMs < context.seconds * 1_000);
     return (performance.now() - startMs) / (calls - before);
   };
+  for (const ask of new Set(given.map((side) => side.ask)))
+    if (kind.isRare) await warmUp([() => ask(kind.queryOf(calls++))], WARM_UP_QUERIES / (context.isQuick ? 10 : 1));
   for (let round = 0; round <= ROUNDS; round += 1)
     for (const { ask, beside, means } of inOrderOf(round, sides))
       means.push(await (beside?.(() => meanOf(ask)) ?? meanOf(ask)));
