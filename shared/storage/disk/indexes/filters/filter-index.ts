@@ -12,7 +12,7 @@ import type { FilterIndexStatus, FilterLookup, Proposal, Search, SeqRange } from
 import type { LogStore } from '#storage/log-store';
 import { isOutOfDescriptors, isOutOfSpace, storageFault } from '#storage/storage-fault';
 import { Batch } from './batch';
-import { dueForMerge, merge } from './merge';
+import { dueForMerge, type Load, merge } from './merge';
 import { Part, type PartFacts, UnusablePart } from './part';
 import type { PartFiles } from './part-files';
 import { PartWriter } from './part-writer';
@@ -125,14 +125,14 @@ export class FilterIndex implements FilterLookup {
    * Does the next piece of work: it frees space, merges parts or builds one. Resolves with whether more work
    * can follow at once. Calls must not overlap. Rejects if the log cannot be read, or a file cannot be written.
    */
-  async advance(pause: Pause): Promise<boolean> {
+  async advance(pause: Pause, load: Load = 'busy'): Promise<boolean> {
     const { generation } = this;
     const pauseUnlessOutdated: Pause = async () => {
       await pause();
       if (generation !== this.generation || this.isShortOfSpace) throw new Outdated();
     };
     try {
-      const hasWorked = !this.closed.aborted && (await this.work(pauseUnlessOutdated));
+      const hasWorked = !this.closed.aborted && (await this.work(pauseUnlessOutdated, load));
       this.failure = null;
       return hasWorked;
     } catch (error) {
@@ -167,7 +167,7 @@ export class FilterIndex implements FilterLookup {
     await this.fileChanges;
   }
 
-  private async work(pause: Pause): Promise<boolean> {
+  private async work(pause: Pause, load: Load): Promise<boolean> {
     const { firstSeq, droppedSeq } = this;
     this.discard(({ facts }) => facts.last < firstSeq);
     const [oldest] = this.parts;
@@ -188,7 +188,7 @@ export class FilterIndex implements FilterLookup {
       });
       return true;
     }
-    const due = dueForMerge(this.parts);
+    const due = dueForMerge(this.parts, load);
     if (due.length > 0 && this.hasRoom(due.reduce((sum, { bytes }) => sum + bytes, 0))) {
       await this.merge(due, pause);
       return true;
@@ -196,7 +196,7 @@ export class FilterIndex implements FilterLookup {
     const [gap] = this.gaps(this.log.store.damage.holes);
     if (gap === undefined) return false;
     const last = await this.build(gap, pause);
-    return last < gap.last || this.parts.at(-1)?.facts.last !== last || dueForMerge(this.parts).length > 0;
+    return last < gap.last || this.parts.at(-1)?.facts.last !== last || dueForMerge(this.parts, load).length > 0;
   }
 
   /** The seq of the last entry that the store has deleted, or 0 if there is none. */

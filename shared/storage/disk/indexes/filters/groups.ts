@@ -3,8 +3,10 @@ import { TERM_BYTES_MAX } from './terms';
 
 export class Groups {
   /** The term of the current group is in the first `termLength` bytes. */
-  readonly term = Buffer.alloc(TERM_BYTES_MAX);
+  readonly term = Buffer.allocUnsafe(TERM_BYTES_MAX);
   termLength = 0;
+  /** The length of the beginning that the current term is known to share with the previous one. */
+  private shared = 0;
   private at = 0;
   /** The last offset that was read from the current group, 0 before its first, and -1 after its end. */
   private offset = -1;
@@ -22,9 +24,25 @@ export class Groups {
     const termLength = shared + (bytes[at++] as number);
     for (let each = shared; each < termLength; each += 1) term[each] = bytes[at++] as number;
     this.termLength = termLength;
+    this.shared = shared;
     this.at = at;
     this.offset = 0;
     return true;
+  }
+
+  /** Moves to the next group whose term has this beginning. Returns false if no later group has it. */
+  nextWith(beginning: Uint8Array): boolean {
+    const { term } = this;
+    let matched = 0;
+    while (this.next()) {
+      // The bytes that are shared with the previous term have been compared already.
+      matched = Math.min(matched, this.shared);
+      const end = Math.min(this.termLength, beginning.length);
+      while (matched < end && term[matched] === beginning[matched]) matched += 1;
+      if (matched === beginning.length) return true;
+      if (matched < end && (term[matched] as number) > (beginning[matched] as number)) return false;
+    }
+    return false;
   }
 
   /** Returns the next offset of the current group, or 0 at its end. It must not be called again after that. */

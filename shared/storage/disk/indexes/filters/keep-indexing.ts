@@ -41,10 +41,12 @@ export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknow
     await (growth() > 0 ? sleep(restMs) : yieldTurn());
     restedAtMs = performance.now();
   };
+  /** The last seq before the latest wait. */
+  let waitedAtSeq = 0;
   while (!index.closed.aborted) {
     const startSeq = index.lastSeq;
     restedAtMs = performance.now();
-    const waitMs = await index.advance(pause).then(
+    const waitMs = await index.advance(pause, startSeq === waitedAtSeq ? 'idle' : 'busy').then(
       (hasMore) => (hasMore ? 0 : index.status.obstacle === undefined ? WAIT_MS : LONG_WAIT_MS),
       (error: unknown) => {
         if (isDamage(error)) onDamage?.(error);
@@ -53,6 +55,7 @@ export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknow
       },
     );
     if (waitMs === 0) continue;
+    waitedAtSeq = startSeq;
     const endMs = performance.now() + LONG_WAIT_MS;
     await sleep(waitMs);
     if (index.lastSeq === startSeq) await sleep(IDLE_MS - WAIT_MS);

@@ -3,8 +3,15 @@ import { Groups } from './groups';
 import type { Part } from './part';
 import type { PartWriter } from './part-writer';
 
-/** A merge must make the largest of its parts this many times as large, so each posting is rewritten rarely. */
-const GROWTH = 4;
+/**
+ * A merge must make the largest of its parts this many times as large, so each posting is rewritten rarely. An
+ * idle node has the time to merge more often, which leaves fewer parts for its lookups.
+ */
+const GROWTH = { busy: 4, idle: 2 } as const;
+
+/** Whether entries are being appended. */
+export type Load = keyof typeof GROWTH;
+
 /**
  * A part with this many entries is merged no further. That bounds the work of a lookup in one part, the spare
  * disk space for a merge, and the entries that are indexed again if a part is discarded.
@@ -14,7 +21,7 @@ const FINAL_ENTRIES = 2 ** 19;
 const READ_BLOCKS = 32;
 
 /** Returns the newest adjacent parts that are due to be merged, or an empty list. `parts` must ascend. */
-export function dueForMerge(parts: readonly Part[]): readonly Part[] {
+export function dueForMerge(parts: readonly Part[], load: Load): readonly Part[] {
   for (let end = parts.length; end > 1; end -= 1) {
     let total = 0;
     let largest = 0;
@@ -24,7 +31,7 @@ export function dueForMerge(parts: readonly Part[]): readonly Part[] {
       if (!isAdjacent || entries >= FINAL_ENTRIES) break;
       total += entries;
       largest = Math.max(largest, entries);
-      if (total >= GROWTH * largest) return parts.slice(start, end);
+      if (total >= GROWTH[load] * largest) return parts.slice(start, end);
     }
   }
   return [];

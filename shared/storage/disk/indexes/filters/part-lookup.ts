@@ -4,7 +4,7 @@
  */
 import { Groups } from './groups';
 import type { Blocks, Part } from './part';
-import { type Condition, compareStart } from './terms';
+import type { Condition } from './terms';
 
 /** The most bytes that are decoded for one condition. They take some tens of milliseconds. */
 const CONDITION_BYTES_MAX = 4 * 2 ** 20;
@@ -96,11 +96,7 @@ function costOf(part: Part, condition: Condition): ReturnType<Part['sizeOf']> {
 async function visitGroups(part: Part, condition: Condition, visit: (groups: Groups) => void): Promise<void> {
   for (const beginning of condition) {
     const groups = new Groups(await part.readBlocks(part.blocksOf(beginning)));
-    while (groups.next()) {
-      const order = compareStart(groups.term, 0, groups.termLength, beginning);
-      if (order > 0) break;
-      if (order === 0) visit(groups);
-    }
+    while (groups.nextWith(beginning)) visit(groups);
   }
 }
 

@@ -48,7 +48,7 @@ async function change(log) {
   }
   for (let count = kind === 'trickle' ? 12 : 1; count > 0; count -= 1) {
     await log.append(1 + below(kind === 'append' ? 6_000 : 300));
-    await log.index(pick([0, 1, 100, 100]));
+    await log.index(pick([0, 1, 100, 100]), count % 4 === 0 ? 'idle' : 'busy');
   }
 }
 

@@ -47,6 +47,14 @@ test('merges its files, keeps them over a restart, and leaves a term of every en
   expect((await log.proposed({ prefixes: ['other', 'secret'], types: ['none'] })).seqs).toEqual([]);
 });
 
+test('an idle node merges the parts that a busy one leaves', async () => {
+  const log = await indexedLog(3);
+  expect(log.files).toHaveLength(3);
+  await log.index(100, 'idle');
+  expect(log.files).toHaveLength(2);
+  expect(await log.proposed(SECRET)).toEqual({ seqs: seqsOf(log, 'secret-1'), scanned: 0 });
+});
+
 test('the last entries of many streams are scanned for, until the reader has read too much in vain', async () => {
   const log = await indexedLog();
   const propose = (prefix, misses) =>

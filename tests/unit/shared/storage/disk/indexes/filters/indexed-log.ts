@@ -61,8 +61,8 @@ export class IndexedLog {
   }
 
   /** Lets the index work until it has caught up, or for this many pieces of work. */
-  async index(steps = Number.POSITIVE_INFINITY) {
-    for (let step = 0; step < steps && (await this.store.filters.advance(async () => undefined)); step += 1);
+  async index(steps = Number.POSITIVE_INFINITY, load = 'busy') {
+    for (let step = 0; step < steps && (await this.store.filters.advance(async () => undefined, load)); step += 1);
   }
 
   /** A new master replaces the entries after `seq`. */
