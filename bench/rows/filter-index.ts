@@ -21,7 +21,9 @@ import type { BenchContext, Row, RowResult } from '../row';
 import { rateOf } from './appends';
 import { countOf } from './filter';
 
-const ROUNDS = 3;
+const ROUNDS = 5;
+/** The number is even, so that each build goes first equally often. */
+const APPEND_ROUNDS = 6;
 const APPENDS_PER_SECOND = 500;
 /** Each side answers this many queries of a rare kind before it is timed. */
 const WARM_UP_QUERIES = 3_000;
@@ -128,7 +130,7 @@ async function appendRows(context: BenchContext, log: TenantLog): Promise<RowRes
     const cluster = await context.newCluster(2, {}, { dist });
     sides.push({ cluster, members, single: [] as number[], bulk: [] as number[] });
   }
-  for (let round = 0; round < 2 * ROUNDS; round += 1)
+  for (let round = 0; round < APPEND_ROUNDS; round += 1)
     for (const { cluster, members, bulk } of inOrderOf(round, sides)) {
       const startMs = performance.now();
       await appendLines(cluster, entries, { members });
@@ -136,7 +138,7 @@ async function appendRows(context: BenchContext, log: TenantLog): Promise<RowRes
       bulk.push(Math.round((1_000 * entries) / (performance.now() - startMs)));
     }
   // The merges that follow the bulk appends end during the first of these rounds, which does not count.
-  for (let round = 0; round <= 2 * ROUNDS; round += 1)
+  for (let round = 0; round <= APPEND_ROUNDS; round += 1)
     for (const { cluster, members, single } of inOrderOf(round, sides))
       single.push(await rateOf(cluster, { members })(context.seconds));
   const memory = sides.map(({ cluster }) => Math.max(...cluster.nodes.map((node) => node.peakRssBytes())) >> 20);
