@@ -46,7 +46,8 @@ export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknow
   while (!index.closed.aborted) {
     const startSeq = index.lastSeq;
     restedAtMs = performance.now();
-    const waitMs = await index.advance(pause, startSeq === waitedAtSeq ? 'idle' : 'busy').then(
+    const isIdle = startSeq === waitedAtSeq && index.status.pendingEntries === 0;
+    const waitMs = await index.advance(pause, isIdle ? 'idle' : 'busy').then(
       (hasMore) => (hasMore ? 0 : index.status.obstacle === undefined ? WAIT_MS : LONG_WAIT_MS),
       (error: unknown) => {
         if (isDamage(error)) onDamage?.(error);

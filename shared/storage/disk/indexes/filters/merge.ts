@@ -9,7 +9,7 @@ import type { PartWriter } from './part-writer';
  */
 const GROWTH = { busy: 4, idle: 2 } as const;
 
-/** Whether entries are being appended. */
+/** A node is idle if it has indexed all entries, and no new ones arrive. */
 export type Load = keyof typeof GROWTH;
 
 /**
