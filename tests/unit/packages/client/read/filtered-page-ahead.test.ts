@@ -1,6 +1,7 @@
 /** The page that a filtered read asks for ahead does not change how the read ends. */
-import { setTimeout as delay } from 'node:timers/promises';
+
 import { RlogClient } from '#client/client';
+import { FilteredRead } from '#client/read/filtered-read';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { StreamLog } from '#tests/support/fakes/stream-log';
 import type { HttpService } from '#tests/support/http/http-service';
@@ -21,12 +22,20 @@ beforeAll(async () => {
   service = await serveMaster(Object.assign(new FakeMaster(), { reader: log.reader }), LIMITS);
 });
 afterAll(() => service.stop());
+afterEach(() => jest.restoreAllMocks());
+
+/** Takes the first entry, and resolves with the outcome of the request for the second page. */
+async function untilPageAhead(entries) {
+  const request = jest.spyOn(FilteredRead.prototype, 'request');
+  await entries.next();
+  const [{ status }] = await Promise.allSettled([request.mock.results[1].value.page]);
+  return status;
+}
 
 test('a signal that aborts during the first page ends the read', async () => {
   const aborting = new AbortController();
   const entries = new RlogClient({ urls: [service.url] }).read({ ...OPTIONS, signal: aborting.signal });
-  await entries.next();
-  await delay(1_000);
+  expect(await untilPageAhead(entries)).toBe('fulfilled');
   aborting.abort();
   await expect(Array.fromAsync(entries).then(({ length }) => length)).rejects.toThrow();
 });
@@ -39,8 +48,7 @@ test('an outage that ends while the caller works on a page does not fail the rea
     return requests === 1 || isOver ? fetch(url, init) : Promise.reject(new TypeError('fetch failed'));
   };
   const entries = new RlogClient({ urls: [service.url], fetch: through, retryMs: 300 }).read(OPTIONS);
-  await entries.next();
-  await delay(1_500);
+  expect(await untilPageAhead(entries)).toBe('rejected');
   isOver = true;
   expect(await Array.fromAsync(entries).then(({ length }) => length)).toBe(MATCHES - 1);
 });
