@@ -1,5 +1,7 @@
 /** A filtered read asks for its next page while it parses a large one. */
 import { RlogClient } from '#client/client';
+import { AbortedError } from '#client/errors';
+import { FilteredRead } from '#client/read/filtered-read';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { StreamLog } from '#tests/support/fakes/stream-log';
 import type { HttpService } from '#tests/support/http/http-service';
@@ -8,6 +10,8 @@ import { serveMaster } from '#tests/support/http/master-service';
 const LIMITS = { defaultWriteConcern: 1, messageBytesMax: 2 ** 20, bodyBytesMax: 2 ** 20 } as const;
 const OPTIONS = { prefix: 'a', linearizable: false };
 const MATCHES = 2_400;
+/** With this limit, the page ahead is the last one. */
+const TWO_PAGES = 1_500;
 
 let service: HttpService;
 let requests = [];
@@ -22,6 +26,7 @@ beforeAll(async () => {
 beforeEach(() => {
   requests = [];
 });
+afterEach(() => jest.restoreAllMocks());
 afterAll(() => service.stop());
 
 /** `edit` may replace the response to the request with this number. */
@@ -36,7 +41,7 @@ function connect(edit = (response, _number) => response) {
 const seqsOf = (entries) => Array.fromAsync(entries, ({ seq }) => seq);
 const oddSeqs = (count) => Array.from({ length: count }, (_, at) => 2 * at + 1);
 
-test.each([undefined, 1_500])('one page is asked for ahead, and the limit %s holds', async (limit) => {
+test.each([undefined, TWO_PAGES])('one page is asked for ahead, and the limit %s holds', async (limit) => {
   const entries = connect().read({ ...OPTIONS, limit });
   const { value: first } = await entries.next();
   expect(requests).toHaveLength(2);
@@ -60,4 +65,30 @@ test('a caller that leaves early ends the request ahead', async () => {
   requests[1].signal.addEventListener('abort', () => resolve(true));
   await entries.return();
   expect(await isAborted).toBe(true);
+});
+
+/** Takes the first entry, and resolves with the outcome of the request for the second page. */
+async function untilPageAhead(entries) {
+  const request = jest.spyOn(FilteredRead.prototype, 'request');
+  await entries.next();
+  const [{ status }] = await Promise.allSettled([request.mock.results[1].value.page]);
+  return status;
+}
+
+test('an abort ends the read, although its last page has arrived', async () => {
+  const aborting = new AbortController();
+  const entries = connect().read({ ...OPTIONS, limit: TWO_PAGES, signal: aborting.signal });
+  expect(await untilPageAhead(entries)).toBe('fulfilled');
+  aborting.abort();
+  await expect(seqsOf(entries)).rejects.toThrow(AbortedError);
+});
+
+test('an outage that ends while the caller works on a page does not fail the read', async () => {
+  let isOver = false;
+  const through = (url, init) =>
+    requests.push(url) === 1 || isOver ? fetch(url, init) : Promise.reject(new TypeError('fetch failed'));
+  const entries = new RlogClient({ urls: [service.url], fetch: through, retryMs: 300 }).read(OPTIONS);
+  expect(await untilPageAhead(entries)).toBe('rejected');
+  isOver = true;
+  expect(await seqsOf(entries)).toEqual(oddSeqs(MATCHES).slice(1));
 });
