@@ -1,6 +1,6 @@
 /**
- * Answers the queries by filter from one PostgreSQL server. It has the default settings. Its table has B-trees on (stream, seq) and
- * (type, seq), and a GIN index on the headers.
+ * Answers the queries by filter from one PostgreSQL server with the default settings. Its table has B-trees
+ * on (stream, seq) and (type, seq), and a GIN index on the headers.
  */
 import { freePorts } from '#launcher/broker/ports';
 import { eventually } from '../cluster';

@@ -48,7 +48,7 @@ interface Window {
   readonly end: number;
 }
 
-/** What the headers of a page say about the rest of the read. */
+/** The rest of the read, as the headers of a page describe it. */
 interface Rest {
   readonly window: Window;
   /** The seq at which the read continues; 0 when it is complete. */
