@@ -138,7 +138,7 @@ export function isSameEntry(entry: Entry, asked: NewEntry): boolean {
 }
 
 /**
- * The header with which `rlog restore --erase` marks an erased entry. The client, which imports nothing from
+ * The header with which an erasure marks an erased entry. The client, which imports nothing from
  * here, has a copy.
  */
 export const ERASED_HEADER = 'rlog-erased';

@@ -1,11 +1,12 @@
 /**
  * Encodes and decodes records, the elements of the stored log (Raft: log entries), which are numbered by
  * index. A record is either a client's entry or a control record. Control records take no seq, and readers do
- * not see them. There are four kinds:
+ * not see them. There are five kinds:
  *
  * - `epoch` is the first record of a master's epoch (Raft: no-op).
  * - `members` holds a new configuration (Raft: configuration entry).
  * - `trim` deletes the beginning of the log.
+ * - `erase` blanks some of the earlier entries (erasure.ts).
  * - `format` begins format 3. Every master writes it if the log lacks it.
  *
  * A record is encoded once, as one line of JSON that begins with its seq and epoch. The store keeps these
@@ -140,10 +141,28 @@ export interface FormatControl {
 }
 
 /**
+ * Once this record is committed, every node blanks the entries up to the seq `upTo` that are in one of the
+ * `streams`, in a stream with one of the `prefixes`, or in one of the ranges `seqs`. A log's outline keeps only
+ * `upTo`, so the rest has to be read from the record.
+ */
+export interface EraseControl {
+  readonly control: 'erase';
+  readonly upTo: number;
+  readonly streams?: readonly string[];
+  /** No prefix is empty. */
+  readonly prefixes?: readonly string[];
+  readonly seqs?: readonly (readonly [from: number, to: number])[];
+  /** Who has asked for the erasure, and how many entries the master has counted. Nodes only log these. */
+  readonly by?: string;
+  readonly count?: number;
+  readonly forced?: never;
+}
+
+/**
  * The content of a control record. The kinds that cannot be forced declare `forced?: never`, so that code can
  * read `forced` without checking the kind.
  */
-export type Control = EpochControl | MembersControl | TrimControl | FormatControl;
+export type Control = EpochControl | MembersControl | TrimControl | EraseControl | FormatControl;
 
 /**
  * A record with its index in the log. `bytes` is what is stored and sent, and the other fields except `index`
@@ -186,6 +205,11 @@ function recordOf(index: number, entry: EntryHead, bytes: Uint8Array): LogRecord
 export function controlRecord(position: { index: number; epoch: number; seq: number }, control: Control): LogRecord {
   const bytes = encoder.encode(JSON.stringify({ seq: position.seq, epoch: position.epoch, ...control }));
   return { ...position, id: null, control, bytes };
+}
+
+/** Whether the running checksum starts again at this record (erasure.ts). */
+export function restartsChecksum({ control }: Pick<LogRecord, 'control'>): boolean {
+  return control?.control === 'erase';
 }
 
 /**
@@ -282,7 +306,30 @@ function parseLine(index: number, bytes: Uint8Array): Fields {
   return value as Fields;
 }
 
+function decodeErase(index: number, value: Fields): EraseControl {
+  const { seq, upTo, streams = [], prefixes = [], seqs = [], by, count } = value;
+  const isName = (name: unknown): name is string => isString(name) && name !== '';
+  // A range of seqs has the form of a `part`: two ascending numbers from 1 on.
+  if (
+    !isCountUpTo(upTo, seq as number) ||
+    !isList(streams, isName) ||
+    !isList(prefixes, isName) ||
+    !isList(seqs, isPart)
+  )
+    throw new RecordError(index, 'not a control record of the kind erase');
+  return {
+    control: 'erase',
+    upTo,
+    ...(streams.length > 0 && { streams }),
+    ...(prefixes.length > 0 && { prefixes }),
+    ...(seqs.length > 0 && { seqs }),
+    ...(isString(by) && { by }),
+    ...(isCount(count) && { count }),
+  };
+}
+
 function decodeControl(index: number, value: Fields): Control {
+  if (value.control === 'erase') return decodeErase(index, value);
   const {
     control,
     reign,

@@ -4,7 +4,7 @@
  * seq of every index, the configuration, and the position at which two logs diverge. A core can therefore
  * decide all this without reading the store.
  *
- * Memory grows with the control records (epochs, configurations and trims), not with the entries. The epoch
+ * Memory grows with the control records (epochs, configurations, trims and erasures), not with the entries. The epoch
  * history follows KIP-101. `partingPoint` is the leader's half of KIP-595's truncation, and
  * `truncationIndexFor` is the follower's half.
  */
@@ -76,6 +76,8 @@ export class LogOutline {
   private epochs: EpochStart[] = [];
   /** Ascending by index. */
   private controls: ControlPosition[] = [];
+  /** The erase records among `controls`. */
+  private erasures: ControlPosition[] = [];
   /** The cached result of `identity`. Undefined means that it must be recomputed. */
   private knownIdentity: Identity | null | undefined = null;
   /**
@@ -111,6 +113,7 @@ export class LogOutline {
     this.lastIndex = lastIndex;
     this.epochs = [...epochs];
     this.controls = [...controls];
+    this.erasures = controls.filter(({ control }) => control.control === 'erase');
     this.formatIndex = controls.find(({ control }) => control.control === 'format')?.index ?? null;
     this.knownIdentity = undefined;
     this.knownConfiguration = undefined;
@@ -164,7 +167,10 @@ export class LogOutline {
       this.epochs.push({ epoch, index, reign: control?.control === 'epoch' ? control.reign : '' });
     }
     if (control !== null) {
-      this.controls.push({ index, control });
+      // A selection can be long, and the outline is kept for ever.
+      const kept = control.control === 'erase' ? { control: control.control, upTo: control.upTo } : control;
+      this.controls.push({ index, control: kept });
+      if (kept.control === 'erase') this.erasures.push({ index, control: kept });
       this.knownIdentity = undefined;
       if (control.control === 'members') this.knownConfiguration = undefined;
       if (control.control === 'format') this.formatIndex ??= index;
@@ -178,6 +184,7 @@ export class LogOutline {
     if (index >= this.lastIndex) return;
     while ((this.epochs.at(-1)?.index ?? 0) > index) this.epochs.pop();
     while ((this.controls.at(-1)?.index ?? 0) > index) this.controls.pop();
+    while ((this.erasures.at(-1)?.index ?? 0) > index) this.erasures.pop();
     // If the remaining log has format 2, the truncation has removed any format record.
     if (this.formatAt(index) === 2) this.formatIndex = null;
     this.lastIndex = index;
@@ -254,6 +261,19 @@ export class LogOutline {
       }
     }
     return { index: 0, members: null };
+  }
+
+  /** Returns the index of the newest erase record at or below `index`, or 0 if there is none. */
+  erasureAt(index = this.lastIndex): number {
+    return this.erasures[lastAtOrBelow(this.erasures, index)]?.index ?? 0;
+  }
+
+  /** Returns the indexes of the erase records above `after` and up to `index`, in ascending order. */
+  erasuresBetween(after: number, index: number): number[] {
+    const { erasures } = this;
+    return erasures
+      .slice(lastAtOrBelow(erasures, after) + 1, lastAtOrBelow(erasures, index) + 1)
+      .map((each) => each.index);
   }
 
   /** Returns the seq of the first entry that the trims up to `index` keep, or 1 if there is no trim. */

@@ -3,16 +3,13 @@
  * stream (`--erase-stream`), or in a *list* with one line for each entry (`--erase`). A selected entry is
  * *blanked*, which leaves an empty message, or gets a *mask*: a replacement message and headers from its
  * line.
- *
- * Entries cannot be erased in place. Repairs and backups rely on the log's running checksum, so the checksum
- * of the original entries would have to stay. Anybody could then recover a short secret, such as a card
- * number, by trying all values until the checksum matches.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
-import { type EntryContent, ERASED_HEADER, isErased, stampedEntry } from '#protocol/entry';
+import { type EntryContent, isErased } from '#protocol/entry';
+import { erasedEntry } from '#protocol/erasure';
 import { entryOf, entryRecord, type LogRecord } from '#protocol/record';
 import { headersFault } from '#protocol/stream';
-import { WRITER_HEADER, writerOf } from '#protocol/writer';
+import { WRITER_HEADER } from '#protocol/writer';
 import { RestoreRefused } from './filling';
 
 /** One line of the list, with the message and headers that replace those of its entry. */
@@ -94,13 +91,10 @@ export class Erasure {
     const { message, headers } = isOfStream || replacement === undefined ? BLANK : replacement;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);
     if (message !== '' && entry.message === '' && isErased(entry)) this.unblanked.push(seq);
-    // The writer is the name of the grant that appended the entry. Its header survives the erasure.
-    const writer = writerOf(entry);
-    const marked = { ...headers, ...(writer !== undefined && { [WRITER_HEADER]: writer }), [ERASED_HEADER]: 'true' };
-    if (headers !== undefined && headersFault(marked) !== null)
+    const erased = erasedEntry(entry, { message, headers });
+    if (headers !== undefined && headersFault(erased.headers) !== null)
       throw new RestoreRefused(`${source} has headers that leave no room for ${WRITER_HEADER}, which is kept`);
-    const content = { stream, type: entry.type, message, headers: marked };
-    return entryRecord(record.index, stampedEntry(entry, content));
+    return entryRecord(record.index, erased);
   }
 
   /**
