@@ -74,6 +74,9 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
       driver,
     ),
     trim,
+    erase: (control) => operators.erase(control),
+    eraseObstacle: () => view.eraseObstacle(performance.now()),
+    erasure: () => view.erasureProgress,
     leases: () => parts.leases.current(),
     // A promotable node replaces `transfer` with its own method, which calls `handOver` and then changes the
     // role.

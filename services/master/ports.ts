@@ -6,10 +6,20 @@
 import type { LogReader } from '#http/reading/log-reader';
 import type { WaitingClient } from '#http/wait-signal';
 import type { MasterReport } from '#node/state/report';
+import type { EraseControl } from '#protocol/record';
 import type { BackupSource } from '#storage/backup/source';
 import type { ConcernRequest, Outcome, UnitListener, UnitRun } from './core/append';
 import type { ForcePlan } from './core/election/force';
-import type { MemberChange, ReadIndex, Transfer, Trim, TrimOptions } from './core/events';
+import type {
+  Erase,
+  EraseObstacle,
+  ErasureProgress,
+  MemberChange,
+  ReadIndex,
+  Transfer,
+  Trim,
+  TrimOptions,
+} from './core/events';
 import type { Exposure } from './core/members/exposure';
 import type { WhatIf } from './core/members/what-if';
 import type { Refused } from './core/refusals';
@@ -102,6 +112,18 @@ export interface MasterPort {
    * for a failure. A purge also waits for the nodes to delete the bytes.
    */
   trim(before: number, options?: Pick<TrimOptions, 'purge'>): Promise<Trim>;
+  /**
+   * Appends one erase record. Resolves when it is committed, or with the reason for a failure. Rejects if the
+   * record would be malformed.
+   */
+  erase(control: EraseControl): Promise<Erase>;
+  /** Returns what would refuse any erasure now, or null if nothing would. */
+  eraseObstacle(): EraseObstacle | Refused | null;
+  /**
+   * Returns the nodes that have not finished the committed erasures. A master that does not lead names all
+   * nodes. The result follows ticks and heartbeats, and no event tells of a change, so a caller polls.
+   */
+  erasure(): ErasureProgress;
   /** Returns the leases of the current leadership, or a refusal if this node does not lead. */
   leases(): LeaseTable | Refused;
   /** Resolves with what a force would do at this moment, including the entries that it would lose. */

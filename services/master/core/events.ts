@@ -11,7 +11,7 @@ import type { HardState } from '#protocol/hard-state';
 import type { Dropped } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
 import type { BatchHeader, FetchEffect, LogEffect } from '#protocol/log/replica-log';
-import type { LogRecord } from '#protocol/record';
+import type { EraseControl, LogRecord } from '#protocol/record';
 import type { ResumeToken } from '#protocol/resume-token';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
@@ -115,6 +115,13 @@ export interface TrimLog extends TrimOptions {
   readonly published?: number | undefined;
 }
 
+/** An operator erases the entries that `control` selects. */
+export interface EraseLog {
+  readonly type: 'erase';
+  readonly request: number;
+  readonly control: EraseControl;
+}
+
 /** The client's timeout has passed, or the client has disconnected. */
 export interface GiveUp {
   readonly type: 'giveUp';
@@ -216,6 +223,7 @@ export type MasterEvent =
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember
   | TrimLog
+  | EraseLog
   /**
    * An operator forces a configuration on the best reachable log (`best`), or forces a new log where there is
    * none (`new`). `at` is the time of the request, in ISO 8601.
@@ -297,6 +305,38 @@ export type Trim =
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
   | Refused;
 
+/** A reason why a leader appends no erase record. */
+export type EraseObstacle =
+  /** QUORUM_APPEND=false forbids erasures, because a committed erase record may be lost. */
+  | { readonly outcome: 'without-quorum' }
+  /** The logs of these members differ from the master's, and an erasure would hide that. */
+  | { readonly outcome: 'differs'; readonly nodes: readonly string[] }
+  /** These members run a release that cannot follow a log with an erase record. */
+  | { readonly outcome: 'unable'; readonly nodes: readonly string[] }
+  /** The selection reaches beyond `commit`, the last committed seq. */
+  | { readonly outcome: 'not-committed'; readonly commit: number };
+
+/**
+ * The result of a request to erase. With `done`, the erase record at `index` is committed. After a refusal, the
+ * record may still be committed later.
+ */
+export type Erase = { readonly outcome: 'done'; readonly index: number } | EraseObstacle | Refused;
+
+/** A node that may still have erased entries. The optional fields are those of its `ErasureReport`. */
+export interface UnfinishedNode {
+  readonly node: string;
+  readonly isReachable: boolean;
+  readonly bytesLeft?: number;
+  readonly obstacle?: string;
+}
+
+export interface ErasureProgress {
+  /** The index of the newest erase record that is known to be committed, or 0 if there is none. */
+  readonly index: number;
+  /** The master and the members that are not known to have finished every committed erasure. */
+  readonly unfinished: readonly UnfinishedNode[];
+}
+
 /** The result of a request to transfer the leadership. */
 export type Transfer =
   /** The successor holds the whole log. This node must end its leadership now. */
@@ -312,6 +352,7 @@ export interface Replies {
   /** If the plan is `ready`, the force takes effect in the same step. */
   readonly force: ForcePlan;
   readonly trim: Trim;
+  readonly erase: Erase;
   readonly transfer: Transfer;
 }
 

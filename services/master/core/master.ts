@@ -11,13 +11,13 @@ import { electionTimeoutMs } from '#protocol/election-timeout';
 import { isForeign } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
 import { trace } from '#protocol/trace';
+import type { ErasureReport } from '#protocol/wire/messages';
 import { Admission, type AdmissionStep } from './admission/admission';
 import type { EventOf, MasterEffect, MasterEvent, Step } from './events';
 import { takeForce } from './forced-recovery';
 import { receive } from './peers';
 import type { LeaderRequest } from './phases/phase';
 import { Raft } from './raft';
-import { refused } from './refusals';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { MasterState } from './state';
 import { MasterView } from './view';
@@ -62,6 +62,11 @@ export class MasterMachine {
   /** Whether the store has enough free space to accept entries. */
   set hasSpace(hasSpace: boolean) {
     this.state.hasSpace = hasSpace;
+  }
+
+  /** How far the store has applied the erase records. */
+  set erasure(erasure: ErasureReport) {
+    this.state.erasure = erasure;
   }
 
   /**
@@ -109,6 +114,7 @@ export class MasterMachine {
       case 'remove':
       case 'admit':
       case 'trim':
+      case 'erase':
       case 'transfer':
         return this.request(event, step);
       case 'force':
@@ -193,7 +199,7 @@ export class MasterMachine {
     const { raft, view } = this;
     const { type, request } = event;
     if (raft.leader?.accepts(type)) return raft.step(event, step);
-    const reply = view.refusal(step.now) ?? refused('recovering', 'Not ready yet.', view.situation(step.now));
+    const reply = view.requestRefusal(step.now);
     step.out.push({ do: 'reply', to: type === 'admit' || type === 'remove' ? 'memberChange' : type, request, reply });
   }
 

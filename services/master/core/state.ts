@@ -5,6 +5,7 @@
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
+import type { ErasureReport } from '#protocol/wire/messages';
 import { majority, nodeCount } from '#protocol/write-concern';
 import { BrokerLink } from './broker-link';
 import { noCounts } from './counters';
@@ -78,6 +79,8 @@ export class MasterState {
   isBusy = false;
   /** Whether the store has enough free space to accept entries. */
   hasSpace = true;
+  /** How far this node's store has applied the erase records. */
+  erasure: ErasureReport = { finishedIndex: 0 };
   /** A write had been pending for too long when this node last checked as the leader. */
   isDiskStalled = false;
   /** The time at which a write last failed without breaking the store, as on a full disk. */

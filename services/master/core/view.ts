@@ -13,11 +13,12 @@ import { type AvailabilityFacts, refusalOf } from './admission/availability';
 import type { LockOwner } from './broker-link';
 import type { Counters } from './counters';
 import { ElectionView } from './election-view';
+import type { EraseObstacle, ErasureProgress } from './events';
 import type { Leadership } from './leadership/leadership';
 import type { MemberState } from './members/member-table';
 import type { WhatIf } from './members/what-if';
 import type { Quorum } from './quorum';
-import type { LostVoters, Refused, Situation } from './refusals';
+import { type LostVoters, type Refused, refused, type Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
 import type { TimeStep } from './timestamps';
 
@@ -258,6 +259,21 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return this.raft.leader?.accepts('trim') === true;
   }
 
+  /** Returns what would refuse any erasure now, or null if nothing would. */
+  eraseObstacle(now: number): EraseObstacle | Refused | null {
+    const { leader } = this.raft;
+    return leader?.accepts('erase') ? leader.erasing.obstacle(now) : this.requestRefusal(now);
+  }
+
+  /** Only a leader knows which erasures are committed and finished, so any other phase names every node. */
+  get erasureProgress(): ErasureProgress {
+    const { leader, isLockedOut } = this.raft;
+    if (leader !== null && !isLockedOut) return leader.erasing.progress;
+    const { self, log } = this.state;
+    const unfinished = [self.node, ...this.members].map((node) => ({ node, isReachable: node === self.node }));
+    return { index: log.committedErasure, unfinished };
+  }
+
   /** The number of requests that wait for their write concern. */
   get waiting(): number {
     return this.leadership?.clients.size ?? 0;
@@ -427,6 +443,11 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   /** Returns the refusal that an append would get now, or null if it would be accepted. */
   refusal(now: number, entries?: readonly NewEntry[]): Refused | null {
     return refusalOf(this, now, entries);
+  }
+
+  /** Returns the refusal of an operator's request that no leader accepts. */
+  requestRefusal(now: number): Refused {
+    return this.refusal(now) ?? refused('recovering', 'Not ready yet.', this.situation(now));
   }
 
   /**

@@ -1,10 +1,11 @@
 /**
- * Passes an operator's requests to the core: changes of membership, forces, trims and leadership transfers.
- * Each method dispatches an event, and resolves with the core's reply.
+ * Passes an operator's requests to the core: changes of membership, forces, trims, erasures and leadership
+ * transfers. Each method dispatches an event, and resolves with the core's reply.
  */
 
+import { controlRecord, decodeRecord, type EraseControl } from '#protocol/record';
 import type { ForcePlan } from '../core/election/force';
-import type { ChangeMember, MemberChange, Transfer, Trim, TrimOptions } from '../core/events';
+import type { ChangeMember, Erase, MemberChange, Transfer, Trim, TrimOptions } from '../core/events';
 import type { PendingRequests } from './pending-requests';
 
 /**
@@ -56,6 +57,14 @@ export class OperatorRequests {
    */
   trim(before: number, published?: number, options: TrimOptions = {}): Promise<Trim> {
     return this.pending.ask<'trim'>((request) => ({ type: 'trim', request, before, published, ...options }));
+  }
+
+  /** Resolves when the erase record is committed, or with the reason why it is not. */
+  async erase(control: EraseControl): Promise<Erase> {
+    // No member could follow the log past a record that does not decode, so such a record throws here.
+    const index = control.upTo + 1;
+    decodeRecord(index, controlRecord({ index, epoch: 1, seq: control.upTo }, control).bytes);
+    return await this.pending.ask<'erase'>((request) => ({ type: 'erase', request, control }));
   }
 
   /** Resolves when the successor holds the whole log, or with the reason why the transfer failed. */

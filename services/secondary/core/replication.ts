@@ -124,7 +124,13 @@ export class Replication {
     if (truncation.isRefused) {
       const refused = { ...truncation.facts, commit: log.commitSeq, masterLog: message.log };
       out.push(trace('error', 'log.master-lacks-committed', refused));
-      return this.becomeDiffering(now, log.outline.lastIndex, out);
+      // The search cannot go below an erase record, so it would not find a divergence before that record.
+      const firstLacked = log.outline.truncationIndexFor(message) + 1;
+      return this.becomeDiffering(
+        now,
+        firstLacked <= log.outline.erasureAt() ? firstLacked : log.outline.lastIndex,
+        out,
+      );
     }
     // The truncation counts as progress made by a fetch, so the next fetch is due at once.
     gap.recordProgress(now, true);
@@ -144,8 +150,11 @@ export class Replication {
 
   /** Compares the master's running checksum at its announced head with this node's, if both are known. */
   compare(now: number, { headIndex, checksum }: MessageOf<'announce'>, out: SecondaryEffect[]): void {
-    const { integrity, log } = this.parts;
+    const { integrity, log, placement } = this.parts;
     if (!this.view.matchesMaster || !integrity.agrees || headIndex > log.durableIndex) return;
+    // A late announcement may describe entries that the master has erased since. This node may have fetched
+    // their blanks, and may not have reached the erase record yet.
+    if (headIndex < placement.heardCommit) return;
     const ours = log.checksumAt(headIndex);
     if (ours === null || checksum === undefined || ours === checksum) return;
     this.becomeDiffering(now, headIndex, out);

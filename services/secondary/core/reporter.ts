@@ -5,7 +5,7 @@
  */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
-import { endFields, type MessageOf, type Sender, type WireMessage } from '#protocol/wire/messages';
+import { type ErasureReport, endFields, type MessageOf, type Sender, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect } from './events';
 
 /** The state that a reporter reads. */
@@ -31,6 +31,7 @@ export class Reporter {
   httpUrl = '';
   /** Whether the store has space for entries. A node with a full disk does not offer to lead. */
   hasSpace = true;
+  erasure: ErasureReport = { finishedIndex: 0 };
   /** The name of the current or last session with the broker. It is undefined before the first one. */
   private session: string | undefined;
   /** The queue that the last join went to. */
@@ -49,10 +50,11 @@ export class Reporter {
     return this.parts.promotable && this.hasSpace ? { canLead: true } : {};
   }
 
-  private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsTrims' | 'storeKind'> {
+  private get allAbilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsTrims' | 'storeKind' | 'erasure'> {
     // `knowsTrims` says that this node can follow a trimmed log. That may take a snapshot, which a memory
     // store cannot install.
-    return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.voteAbilities };
+    const ofStore = this.parts.inMemory ? ({ storeKind: 'memory' } as const) : ({ knowsTrims: true } as const);
+    return { ...ofStore, ...this.voteAbilities, erasure: this.erasure };
   }
 
   /**

@@ -28,7 +28,7 @@ import { isForeign, isPrefixOf } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
 import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
 import { trace } from '#protocol/trace';
-import { endFields, endOf, type MessageOf, type WireMessage } from '#protocol/wire/messages';
+import { type ErasureReport, endFields, endOf, type MessageOf, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from './events';
 import type { SecondaryParts } from './parts';
 import { LinearizableReads } from './reads';
@@ -88,6 +88,13 @@ export class SecondaryMachine {
     reporter.hasSpace = hasSpace;
     reporter.hurry();
     if (hasSpace) gap.resume();
+  }
+
+  /** Sets how far the store has applied the erase records. The master learns of a finished one at the next tick. */
+  set erasure(erasure: ErasureReport) {
+    const { reporter } = this.parts;
+    if (erasure.finishedIndex !== reporter.erasure.finishedIndex) reporter.hurry();
+    reporter.erasure = erasure;
   }
 
   /**
@@ -183,6 +190,7 @@ export class SecondaryMachine {
     // A failover may be near, so the commit index is saved early. Otherwise the vote could have to wait for
     // that write.
     if (reporter.voteAbilities.canLead && timer.isMasterLate(now)) ballot.saveCommit(out);
+    if (log.isErasureUnsaved) ballot.saveCommit(out);
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);

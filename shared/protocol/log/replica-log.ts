@@ -218,6 +218,16 @@ export class ReplicaLog {
     return Math.min(this.committed, this.visibleIndex);
   }
 
+  /** The index of the newest erase record that is durable and committed, or 0 if there is none. */
+  get committedErasure(): number {
+    return this.mutableOutline.erasureAt(this.durableCommitIndex);
+  }
+
+  /** Whether the store cannot apply a committed erase record yet, because the commit index is not saved. */
+  get isErasureUnsaved(): boolean {
+    return this.committedErasure > this.savedCommit;
+  }
+
   /** Seq of the last entry that readers see as committed. */
   get commitSeq(): number {
     return this.mutableOutline.seqAt(this.durableCommitIndex);
@@ -321,10 +331,11 @@ export class ReplicaLog {
   }
 
   /**
-   * Returns the running CRC-32 of the records' bytes up to `index`, or null if it is not known at that index.
+   * Returns the running CRC-32 of the records' bytes up to `index`, for a comparison with another node. Returns
+   * null if it is not known at that index, or is private because an erase record follows (erasure.ts).
    */
   checksumAt(index: number): number | null {
-    return this.trail.at(index);
+    return index < this.mutableOutline.erasureAt() ? null : this.trail.at(index);
   }
 
   /**
@@ -546,7 +557,10 @@ export class ReplicaLog {
     const parting = this.mutableOutline.partingPoint(asksAfter);
     if (parting !== null)
       return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting, lacks: asksAfter } };
-    if (prevIndex < this.base) return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: this.base } };
+    // The search for a difference must skip private checksums, just as it skips dropped records.
+    const lastPrivate = withChecksum ? this.mutableOutline.erasureAt() - 1 : -1;
+    if (prevIndex < this.base || prevIndex <= lastPrivate)
+      return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: Math.max(this.base, lastPrivate) } };
     // A fetch with `probe` asks for a batch without records.
     const lastIndex = fetch.probe ? prevIndex : this.durableIndex;
     const header = this.header(prevIndex, sender);

@@ -39,7 +39,7 @@ export interface Sender extends EpochId {
 /** The most base64 characters in one chunk of a snapshot. */
 const PIECE_LENGTH_MAX = 4 * 1024 * 1024;
 
-/** The most characters with which a master explains why a member's read has to wait. */
+/** The most characters with which a node explains why a read or an erasure has to wait. */
 export const OBSTACLE_LENGTH_MAX = 1_000;
 
 const reign = z.string().max(64);
@@ -65,6 +65,18 @@ const session = z.string().min(1).max(64).optional();
 const canLead = z.literal(true).optional();
 /** Present if the sender can follow a trimmed log, which takes a store that can install a snapshot. */
 const knowsTrims = z.literal(true).optional();
+const erasureReport = z.object({
+  /** The index of the newest erase record that the store has finished, or 0 if there is none. */
+  finishedIndex: uint,
+  /** The bytes that the store has yet to rewrite. It is absent unless they are known. */
+  bytesLeft: uint.optional(),
+  /** Why the store cannot finish, as a sentence. It is absent if nothing is in the way. */
+  obstacle: z.string().max(OBSTACLE_LENGTH_MAX).optional(),
+});
+/** How far a node's store has applied the erase records of its log (erasure.ts). */
+export type ErasureReport = Readonly<z.infer<typeof erasureReport>>;
+/** A node of 0.10.0 sends no such report, and cannot follow a log with an erase record. */
+const erasure = erasureReport.optional();
 /** The seq of the first entry that the sender retains. It is absent if that is 1. */
 const first = uint.optional();
 /**
@@ -131,6 +143,7 @@ export const wireSchemas = {
     storeKind: storeKind.optional(),
     canLead,
     knowsTrims,
+    erasure,
   }),
   /** secondary → replies, at start, after each reconnect and when a new epoch is announced. */
   join: z.object({
@@ -143,6 +156,7 @@ export const wireSchemas = {
     httpUrl,
     canLead,
     knowsTrims,
+    erasure,
     /** Present in the answer to a `renew` that names this session, if the session has ended. */
     ended: session,
   }),
@@ -200,7 +214,8 @@ export const wireSchemas = {
   }),
   /**
    * Answer to a fetch of records that the sender has dropped: its log begins after `baseIndex`. The
-   * node that asked needs a snapshot.
+   * node that asked needs a snapshot. A fetch of a checksum gets this answer too if the sender's checksums up
+   * to `baseIndex` are private (erasure.ts).
    */
   trimmed: z.object({ ...sender, baseIndex: uint }),
   /**

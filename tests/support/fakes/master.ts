@@ -3,7 +3,15 @@
 import type { WaitingClient } from '#http/wait-signal';
 import type { AppendRequest, ConcernRequest, Outcome, UnitListener, UnitRun } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
-import type { MemberChange, ReadIndex, Trim, TrimOptions } from '#master/core/events';
+import type {
+  Erase,
+  EraseObstacle,
+  ErasureProgress,
+  MemberChange,
+  ReadIndex,
+  Trim,
+  TrimOptions,
+} from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
 import type { Refused } from '#master/core/refusals';
@@ -13,6 +21,7 @@ import type { MasterPort } from '#master/ports';
 import { oneSlice, Scheduler } from '#master/requests/scheduler';
 import type { MasterHealth, MemberHealth } from '#master/status/health-schema';
 import type { MasterReport } from '#node/state/report';
+import type { EraseControl } from '#protocol/record';
 import { FakeBackups } from './backups';
 import { FakeLogReader } from './log-reader';
 
@@ -230,6 +239,22 @@ export class FakeMaster implements MasterPort {
 
   trim(before: number, options?: TrimOptions): Promise<Trim> {
     return this.onTrim(before, options);
+  }
+
+  onErase = async (_control: EraseControl): Promise<Erase> => ({ outcome: 'done', index: 1 });
+  onEraseObstacle = (): EraseObstacle | Refused | null => null;
+  onErasure = (): ErasureProgress => ({ index: 0, unfinished: [] });
+
+  erase(control: EraseControl): Promise<Erase> {
+    return this.onErase(control);
+  }
+
+  eraseObstacle(): EraseObstacle | Refused | null {
+    return this.onEraseObstacle();
+  }
+
+  erasure(): ErasureProgress {
+    return this.onErasure();
   }
 
   async forcePlan(begin: 'best' | 'new'): Promise<ForcePlan> {

@@ -17,7 +17,14 @@
 import { InvariantError } from '#protocol/invariant';
 import type { BatchHeader, ReplicaLog } from '#protocol/log/replica-log';
 import { othersOf } from '#protocol/nodes';
-import { type LogRecord, type MembersControl, type TrimBounds, trimControl, type Voter } from '#protocol/record';
+import {
+  type EraseControl,
+  type LogRecord,
+  type MembersControl,
+  type TrimBounds,
+  trimControl,
+  type Voter,
+} from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { majorityIndex, sameVoter } from '#protocol/voters';
 import type { EpochId, Sender } from '#protocol/wire/messages';
@@ -87,6 +94,9 @@ export interface PendingTrim {
   readonly since: number;
 }
 
+/** An erase request that waits until its record at `index` is committed. `since` is the time of the request. */
+export type PendingErasure = Pick<PendingTrim, 'request' | 'index' | 'since'>;
+
 /** Positions are indexes of records unless they are named `seq`. An index of 0 means "nothing yet". */
 export class Leadership {
   readonly entries: EntryWriter;
@@ -97,6 +107,10 @@ export class Leadership {
   readonly trims = new PendingReplies<'trim', PendingTrim>(
     'trim',
     'This master stepped down before the trim was complete. Repeat it at the next master.',
+  );
+  readonly erasures = new PendingReplies<'erase', PendingErasure>(
+    'erase',
+    'This master stepped down before the erasure was committed. Repeat it at the next master.',
   );
   /**
    * The index up to which a majority of the voters has stored the log, whether or not it is committed. It may
@@ -341,6 +355,13 @@ export class Leadership {
     this.parts.log.flush(out);
   }
 
+  /** Appends an erase record, and returns its index. The entries up to `control.upTo` must be committed. */
+  erase(control: EraseControl, out: MasterEffect[]): number {
+    const index = this.controls.write(control);
+    this.parts.log.flush(out);
+    return index;
+  }
+
   /**
    * Marks the record at `index`, durable or not, as one whose replication somebody waits for. The publisher
    * then does not hold it back for the next tick (awaited-records.ts).
@@ -367,6 +388,7 @@ export class Leadership {
     this.clients.end(problem, out);
     this.changes.end(problem, out);
     this.trims.end(problem, out);
+    this.erasures.end(problem, out);
     this.reads.end(problem, out);
   }
 

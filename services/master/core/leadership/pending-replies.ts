@@ -7,7 +7,7 @@ import { refused } from '../refusals';
 const NO_SITUATION = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
 
 export class PendingReplies<
-  Kind extends 'memberChange' | 'trim',
+  Kind extends 'memberChange' | 'trim' | 'erase',
   Request extends { readonly request: number } = { readonly request: number },
 > {
   private requests: Request[] = [];

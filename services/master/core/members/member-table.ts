@@ -9,6 +9,7 @@ import type { MemberMessage, MessageOf, WireMessage } from '#protocol/wire/messa
 import type { MissingNode } from '../append';
 import type { MasterEffect } from '../events';
 import { AckTracker, type HighestAck } from './ack-tracker';
+import { ErasureReports } from './erasure-reports';
 import { FailureDetector, type Transition } from './failure-detector';
 import { SessionOrder } from './session-order';
 
@@ -39,6 +40,7 @@ interface ShortJoin extends Join {
 /** The members of this master. Times are milliseconds. */
 export class MemberTable {
   readonly tracker = new AckTracker();
+  readonly erasures: ErasureReports;
   private readonly detector: FailureDetector;
   private readonly sessions = new SessionOrder();
   private readonly httpUrls = new Map<string, string>();
@@ -65,6 +67,7 @@ export class MemberTable {
 
   constructor(bounds: { readonly suspectAfterMs: number; readonly unhealthyAfterMs: number }) {
     this.detector = new FailureDetector(bounds);
+    this.erasures = new ErasureReports(bounds.unhealthyAfterMs);
   }
 
   /** Sets the members. The states of members that stay are kept. */
@@ -72,6 +75,7 @@ export class MemberTable {
     this.tracker.setMembers(members);
     this.detector.setMembers(members);
     this.sessions.setMembers(members);
+    this.erasures.setMembers(members);
     for (const node of [...this.differing.keys()]) if (!members.includes(node)) this.differing.delete(node);
     for (const node of [...this.httpUrls.keys()]) if (!members.includes(node)) this.httpUrls.delete(node);
     for (const node of [...this.following]) if (!members.includes(node)) this.following.delete(node);
@@ -90,9 +94,12 @@ export class MemberTable {
    * A heartbeat is never dropped. If the order of the sessions is wrong, it brings the right store back.
    */
   isOutdated(message: MemberMessage): boolean {
-    if (!('session' in message) || message.session === undefined) return false;
-    if (!this.sessions.record(message.node, message.session) || message.type === 'heartbeat') return false;
-    return message.type === 'leave' || message.store !== this.tracker.storeOf(message.node);
+    if (!this.isOfEarlierSession(message) || message.type === 'heartbeat') return false;
+    return !('store' in message) || message.store !== this.tracker.storeOf(message.node);
+  }
+
+  private isOfEarlierSession(message: WireMessage & { readonly node: string }): boolean {
+    return 'session' in message && message.session !== undefined && this.sessions.record(message.node, message.session);
   }
 
   /**
@@ -103,6 +110,7 @@ export class MemberTable {
     if (!this.isAlive(node)) this.joined.delete(node);
     this.recordAbility(message);
     this.recordDisk(message, out);
+    this.erasures.recordHeard(now, message, this.isOfEarlierSession(message));
     const transition = type === 'leave' ? this.detector.recordLeft(now, node) : this.detector.recordHeard(now, node);
     if (transition !== null) out.push(traceOf(transition));
     if ('httpUrl' in message) this.httpUrls.set(node, message.httpUrl);
@@ -150,6 +158,7 @@ export class MemberTable {
     const { node } = message;
     this.following.delete(node);
     this.disks.delete(node);
+    this.erasures.forget(node);
     // Despite its name, `recordJoin` only notes the member's current store, which here is the foreign one.
     if ('store' in message) this.tracker.recordJoin(message);
     this.tracker.forget(node);

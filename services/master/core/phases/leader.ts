@@ -18,6 +18,7 @@ import { StallWatch } from '../leadership/stall-watch';
 import { refused } from '../refusals';
 import type { MasterState } from '../state';
 import { ConfChanges } from './conf-changes';
+import { Erasing } from './erasing';
 import { LeaderTransfer } from './leader-transfer';
 import { MemberReads } from './member-reads';
 import type { Addressed, LeaderRequest, Phase, PhaseEvent, RaftNode } from './phase';
@@ -35,6 +36,7 @@ export class Leader implements Phase {
   readonly stalls: StallWatch | null;
   readonly transfer: LeaderTransfer;
   readonly trimming: Trimming;
+  readonly erasing: Erasing;
   private readonly confChanges: ConfChanges;
   private readonly memberReads: MemberReads;
   private readonly announcer: Announcer;
@@ -57,6 +59,7 @@ export class Leader implements Phase {
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, adapter: state }, settings, inboxes);
     this.transfer = new LeaderTransfer(raft, this.leadership, this.announcer);
     this.trimming = new Trimming(state, this.leadership);
+    this.erasing = new Erasing(state, this.leadership);
     this.confChanges = new ConfChanges(state, this.leadership);
     this.memberReads = new MemberReads(state, this.leadership);
   }
@@ -117,6 +120,8 @@ export class Leader implements Phase {
         return this.confChanges.request(event, step);
       case 'trim':
         return this.trimming.trim(event, step);
+      case 'erase':
+        return this.erasing.erase(event, step);
       case 'transfer':
         return this.transfer.begin(event, step) ? this.broadcast(step) : undefined;
 
@@ -164,6 +169,7 @@ export class Leader implements Phase {
     if (answerReads(state, leadership, step) && this.mayAnnounce(step.now))
       this.announcer.announceRound(step.now, leadership, promptVoters(state, leadership), step.out);
     this.trimming.proceed(step);
+    this.erasing.proceed(step);
     if (state.isStopping) this.transfer.abort(step);
     else this.transfer.proceed(step);
   }
@@ -317,10 +323,10 @@ export class Leader implements Phase {
     if (!this.state.broker.hasLock) this.announceToMembers(step);
   }
 
-  /** Refuses the appends and trims whose records were dropped after a failed write. */
+  /** Refuses the appends, trims and erasures whose records were dropped after a failed write. */
   private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {
     const { membership } = this.state;
-    const { clients, trims, durableIndex, publishableIndex } = this.leadership;
+    const { clients, trims, erasures, durableIndex, publishableIndex } = this.leadership;
     // The next record would take the index of a dropped one, which the members may hold in the same epoch.
     if (publishableIndex > durableIndex)
       throw new InvariantError('a leader drops no published record', { publishableIndex, durableIndex });
@@ -329,6 +335,7 @@ export class Leader implements Phase {
     // needs is therefore computed again.
     clients.recount();
     trims.refuse('storage', `The trim ${why}`, out, ({ index }) => index > durableIndex);
+    erasures.refuse('storage', `The erasure ${why}`, out, ({ index }) => index > durableIndex);
     for (const { request } of clients.dropAfter(durableIndex))
       out.push({ do: 'answer', request, answer: refused('storage', `The entry ${why}`, membership.situation(now)) });
   }

@@ -19,7 +19,7 @@ export interface Addressed<Message> {
 }
 
 /** The requests that only a leader serves, apart from appends. */
-export type LeaderRequest = EventOf<'readIndex' | 'remove' | 'admit' | 'trim' | 'transfer'>;
+export type LeaderRequest = EventOf<'readIndex' | 'remove' | 'admit' | 'trim' | 'erase' | 'transfer'>;
 
 /** An event as the current phase receives it. */
 export type PhaseEvent =

@@ -42,6 +42,8 @@ export class Placement {
   readonly buffer: ReorderBuffer;
   /** The number of entries discarded as duplicates. `counters.duplicates` counts control records too. */
   duplicateEntries = 0;
+  /** The highest commit index that a batch of the current epoch has carried. It may lie beyond this log. */
+  heardCommit = 0;
   /** The highest index that was acked since the log became synced. */
   private acked = 0;
   private readonly log: ReplicaLog;
@@ -64,6 +66,7 @@ export class Placement {
     this.matchesMaster = false;
     this.buffer.clear();
     this.acked = 0;
+    this.heardCommit = 0;
   }
 
   /**
@@ -83,6 +86,7 @@ export class Placement {
    */
   place(batch: Batch, out: SecondaryEffect[]): boolean {
     const { outline } = this.log;
+    this.heardCommit = Math.max(this.heardCommit, batch.commit);
     if (!this.matchesMaster || batch.prevIndex > outline.lastIndex) {
       this.buffer.put(batch);
       return false;

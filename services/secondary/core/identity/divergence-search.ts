@@ -55,7 +55,7 @@ export class DivergenceSearch {
   }
 
   /**
-   * Excludes the records up to `index`, because a trim has deleted them and their checksums. The search then
+   * Excludes the records up to `index`, because their checksums are deleted or private. The search then
    * finds the first difference after `index`. If the logs differ earlier, it finds the first record after
    * `index`.
    */

@@ -89,7 +89,7 @@ export class Integrity {
     this.proceed(now, out);
   }
 
-  /** Records that the master has deleted the records up to `index`, and so has no checksums for them. */
+  /** Records that the master has no checksums up to `index`, because of a trim or an erasure. */
   recordTrimmed(index: number): void {
     this.search?.recordUnknown(index);
   }
@@ -103,8 +103,9 @@ export class Integrity {
   private proceed(now: number, out: SecondaryEffect[]): void {
     if (this.search === null) return;
     const { outline, log, following, node } = this.parts;
-    // This node has dropped the records up to its base, so the search must skip them.
-    this.search.recordUnknown(log.baseIndex);
+    // This node has dropped the records up to its base, so the search must skip them. It also skips the
+    // private checksums before the newest erase record.
+    this.search.recordUnknown(Math.max(log.baseIndex, outline.erasureAt() - 1));
     const { asking: index, found } = this.search;
     if (found !== null && !this.isReported) {
       this.isReported = true;

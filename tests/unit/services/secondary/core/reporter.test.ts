@@ -61,6 +61,7 @@ describe('a join', () => {
       ...end,
       storeKind: 'disk',
       knowsTrims: true,
+      erasure: { finishedIndex: 0 },
     });
   });
 
@@ -68,7 +69,14 @@ describe('a join', () => {
     const nothing = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const join = sent((out) => reporterOf({ isBlank: true, inMemory: true }).join(0, out));
     const sender = { epoch: 0, reign: '', log: null };
-    expect(join).toEqual({ type: 'join', ...sender, ...place, ...nothing, storeKind: 'memory' });
+    expect(join).toEqual({
+      type: 'join',
+      ...sender,
+      ...place,
+      ...nothing,
+      storeKind: 'memory',
+      erasure: { finishedIndex: 0 },
+    });
   });
 });
 
@@ -80,6 +88,7 @@ describe('a heartbeat', () => {
     applied: 2,
     httpUrl: URL,
     knowsTrims: true,
+    erasure: { finishedIndex: 0 },
   };
 
   test.each<[what: string, index: number, differsAt: number | null, says: object]>([

@@ -30,6 +30,7 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     storeKind: 'memory',
     canLead: true,
     knowsTrims: true,
+    erasure: { finishedIndex: 3, bytesLeft: 9, obstacle: 'The disk is full.' },
   },
   join: {
     ...SENDER,
@@ -41,6 +42,7 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     httpUrl: '',
     canLead: true,
     knowsTrims: true,
+    erasure: { finishedIndex: 3, bytesLeft: 9, obstacle: 'The disk is full.' },
   },
   leave: { ...SENDER, node: 'a', ...SESSION },
   fetch: {
@@ -156,6 +158,10 @@ const LIMITS: Readonly<Record<string, Limit>> = {
   differsAt: POSITION,
   canLead: TRUE,
   knowsTrims: TRUE,
+  erasure: {
+    taken: [{ finishedIndex: 0, obstacle: 'x'.repeat(1_000) }],
+    refused: [null, true, {}, { finishedIndex: -1 }, { finishedIndex: 1, obstacle: 'x'.repeat(1_001) }],
+  },
   equal: TRUE,
   stalled: TRUE,
   busy: TRUE,
@@ -256,6 +262,8 @@ describe('a message', () => {
     'vote.lastInput',
     'heartbeat.knowsTrims',
     'join.knowsTrims',
+    'heartbeat.erasure',
+    'join.erasure',
   ];
   test.each(FIELDS)('%s: only an optional field may be left out: `%s`', (kind, field) => {
     const isOptional = [...OPTIONAL, 'fetch.expects', 'fetch.withChecksum', ...LEADERSHIP].includes(`${kind}.${field}`);
