@@ -1,5 +1,5 @@
 /** Runs the work of a filter index in the background, at a pace that leaves the node to its appends. */
-import { setTimeout as delay, setImmediate as yieldTurn } from 'node:timers/promises';
+import { pauseFor, rest } from '#storage/disk/io/pacing';
 import { TrimmedError } from '#storage/log-store';
 import { isDamage, isRepairing } from '#storage/storage-fault';
 import { BATCH_ENTRIES, type FilterIndex } from './filter-index';
@@ -18,15 +18,13 @@ const LONG_WAIT_MS = 1_000;
 const RETRY_MS = 10_000;
 /** While the log grows, the index rests this many times as long as it has worked. */
 const REST_FACTOR = 2;
-/** A timer costs more than shorter rests are worth, and longer ones would let the index fall behind. */
-const REST_MS = { min: 4, max: 20 };
 
 /**
  * Keeps the index up to date until it is closed. Never rejects.
  * @param onDamage is called if the log has corruption that only a reopen can repair
  */
 export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknown) => void): Promise<void> {
-  const sleep = (ms: number) => delay(ms, undefined, { ref: false, signal: index.closed }).catch(() => undefined);
+  const sleep = (ms: number) => rest(ms, index.closed);
   let seenSeq = index.lastSeq;
   /** Returns the number of entries by which the log has grown since the last call. */
   const growth = (): number => {
@@ -34,18 +32,11 @@ export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknow
     seenSeq = index.lastSeq;
     return seenSeq - before;
   };
-  let restedAtMs = performance.now();
-  const pause = async (): Promise<void> => {
-    const restMs = Math.min(REST_FACTOR * (performance.now() - restedAtMs), REST_MS.max);
-    if (restMs < REST_MS.min) return;
-    await (growth() > 0 ? sleep(restMs) : yieldTurn());
-    restedAtMs = performance.now();
-  };
   /** The last seq before the latest wait. */
   let waitedAtSeq = 0;
   while (!index.closed.aborted) {
     const startSeq = index.lastSeq;
-    restedAtMs = performance.now();
+    const pause = pauseFor(() => growth() > 0, REST_FACTOR, index.closed);
     const isIdle = startSeq === waitedAtSeq && index.status.pendingEntries === 0;
     const waitMs = await index.advance(pause, isIdle ? 'idle' : 'busy').then(
       (hasMore) => (hasMore ? 0 : index.status.obstacle === undefined ? WAIT_MS : LONG_WAIT_MS),
