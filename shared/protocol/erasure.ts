@@ -14,6 +14,7 @@
  */
 import { isBookkeeping } from './bookkeeping';
 import { type Entry, type EntryContent, ERASED_HEADER, isErased, stampedEntry } from './entry';
+import type { OutlineView } from './log/outline';
 import { partitionPoint } from './partition-point';
 import { type EraseControl, entryOf, entryRecord, type LogRecord } from './record';
 import { WRITER_HEADER, writerOf } from './writer';
@@ -53,6 +54,23 @@ export function erasedEntry(entry: Entry, { message, headers }: Content = { mess
 /** Whether an erasure that selects this entry has to change it. */
 export function isErasable(entry: Content & Pick<EntryContent, 'position' | 'type'>): boolean {
   return !isBookkeeping(entry) && !isNotice(entry) && !isBlank(entry);
+}
+
+export interface ErasureRecord {
+  readonly index: number;
+  readonly control: EraseControl;
+}
+
+/**
+ * Returns the erase record at `index`. If a store has dropped the record, its selection is lost. The result
+ * then selects every entry up to the record's upper seq, all of which were dropped before it.
+ * @param record is undefined if the record was dropped
+ */
+export function erasureAt(outline: OutlineView, index: number, record: LogRecord | undefined): ErasureRecord {
+  if (record?.control?.control === 'erase') return { index, control: record.control };
+  const [{ control }] = outline.factsUpTo(index, index - 1).controls as [ErasureRecord];
+  const { upTo } = control;
+  return { index, control: { control: 'erase', upTo, seqs: [[1, upTo]] } };
 }
 
 /** The entries that any of some erase records selects. */
@@ -102,9 +120,18 @@ export class ErasureSelection {
     return seq <= this.namedUpTo || this.hasSeq(seq);
   }
 
-  /** Whether it may name any entry up to this seq. */
-  mayNameUpTo(seq: number): boolean {
-    return seq > 0 && (this.namedUpTo > 0 || (this.ranges[0]?.[0] ?? Number.POSITIVE_INFINITY) <= seq);
+  /**
+   * Whether it may name any entry up to this seq.
+   * @param hasEntry returns whether a stream may have such an entry
+   */
+  mayNameUpTo(seq: number, hasEntry: (stream: string) => boolean): boolean {
+    const [[firstSeq] = [Number.POSITIVE_INFINITY]] = this.ranges;
+    return seq > 0 && (firstSeq <= seq || this.prefixes.size > 0 || this.streams.keys().some(hasEntry));
+  }
+
+  /** Whether the record is an entry that has yet to become blank. */
+  changes(record: LogRecord): boolean {
+    return record.control === null && this.names(record) && isErasable(entryOf(record.bytes));
   }
 
   /** Returns the blank that replaces a record, or null if the record stays as it is. */

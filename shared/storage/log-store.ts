@@ -9,11 +9,12 @@
 import type { Distribution } from '#process/distribution';
 import { EXIT } from '#process/exit-codes';
 import type { EntryContent, NewEntry } from '#protocol/entry';
+import type { ErasureRecord } from '#protocol/erasure';
 import type { HardState } from '#protocol/hard-state';
 import type { Identity } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Damage } from '#protocol/log/repair';
-import type { LogRecord } from '#protocol/record';
+import type { EraseControl, LogRecord } from '#protocol/record';
 import type { StoreKind } from '#protocol/store-kind';
 import type { StreamLookups } from '#protocol/stream-index';
 import type { ConsumerNames } from './consumer-names';
@@ -82,6 +83,36 @@ export interface Shortage {
  * `data=journal`.
  */
 export type ScrubSource = 'disk' | 'page-cache';
+
+/** How far a store has applied the erase records of its log (#protocol/erasure). */
+export interface ErasureStatus {
+  /**
+   * The index of the newest erase record that is *finished*, or 0 if there is none. No file of the store has
+   * anything of the entries that it or an earlier one selects. The value falls after a repair or a snapshot
+   * that may have brought such data back.
+   */
+  readonly finishedIndex: number;
+  /**
+   * Like `finishedIndex`, but for the log and its indexes alone. It is higher while the erasure waits for
+   * another file, such as a set-aside folder.
+   */
+  readonly appliedIndex: number;
+  /** Whether the saved commit index covers a later erase record, so that `LogStore.erase` has work to do. */
+  readonly isPending: boolean;
+  /** The bytes of segments that the running `erase` has yet to rewrite. It is absent until they are known. */
+  readonly bytesLeft?: number;
+  /** Why the last `erase` has not finished, as a sentence. It is absent if nothing is in the way. */
+  readonly obstacle?: string;
+}
+
+/** An erase record that `LogStore.erase` has finished. `by` and `count` are those of the record. */
+export interface FinishedErasure extends Pick<EraseControl, 'by' | 'count'> {
+  readonly index: number;
+}
+
+export function finishedErasureOf({ index, control: { by, count } }: ErasureRecord): FinishedErasure {
+  return { index, ...(by !== undefined && { by }), ...(count !== undefined && { count }) };
+}
 
 /** The last record of a segment. Dropping the log up to this record frees whole files. */
 export interface DropPoint {
@@ -180,6 +211,9 @@ export interface LogStore extends StreamLookups {
   readonly consumers: ConsumerNames;
   /** The index of prefixes, types and headers. It follows the log only if the store was opened to keep it. */
   readonly filters: FilterLookup;
+  readonly erasure: ErasureStatus;
+  /** A counter that rises whenever an erasure replaces entries. What was read before may then be outdated. */
+  readonly rewriteCount: number;
   /** The index of the last durable record. */
   readonly durableIndex: number;
   /** The index of the last record that was dropped from the beginning of the log, or 0 if none was. */
@@ -287,6 +321,16 @@ export interface LogStore extends StreamLookups {
   dropUpTo(index: number, isExact?: boolean): Promise<void>;
 
   /**
+   * Applies the erase records up to the saved commit index, while the store goes on with its other work. It
+   * yields to appends. Concurrent calls share one run, and resolve with the records that it has finished. If
+   * `erasure.isPending` afterwards, the caller calls again.
+   *
+   * Rejects with a `StorageError`. After `full` or `repairing`, `erasure.obstacle` says what is in the way, and
+   * the call can be repeated.
+   */
+  erase(): Promise<readonly FinishedErasure[]>;
+
+  /**
    * Removes the set-aside records that this store holds again. During a `shortage` it also removes those that
    * `peer` holds. The node should call this about once a second. Rejects with a `StorageError`.
    */
@@ -369,7 +413,8 @@ export interface LogStore extends StreamLookups {
 
   /**
    * Returns whether the entry with this id had this content, judged by a hash that outlives a trim of the
-   * entry. Returns null if the id was generated, or is not in the index. Throws like `seqOfId`.
+   * entry. Returns null if the id was generated, is not in the index, or has lost its hash to an erasure.
+   * Throws like `seqOfId`.
    */
   hadText(id: string, content: EntryContent): boolean | null;
 
@@ -382,7 +427,7 @@ export interface LogStore extends StreamLookups {
   /**
    * Reads one piece of the snapshot of the records up to `baseIndex`, without writing a file. Resolves with
    * null if `baseIndex` is below this store's base, or if the store does not know that the record `baseIndex`
-   * is trimmed. Rejects with a `StorageError`.
+   * is trimmed, or until a committed erasure is applied. Rejects with a `StorageError`.
    */
   readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null>;
 

@@ -6,8 +6,8 @@
  * asynchronously.
  */
 import { randomBytes } from 'node:crypto';
-import { crc32 } from 'node:zlib';
 import type { EntryContent } from '#protocol/entry';
+import { ErasureSelection, erasureAt } from '#protocol/erasure';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_DAMAGE } from '#protocol/log/repair';
@@ -16,14 +16,17 @@ import type { StreamPosting } from '#protocol/stream';
 import { StreamIndex, type StreamRange } from '#protocol/stream-index';
 import { ConsumerNames } from './consumer-names';
 import { type LogBase, NO_BASE } from './disk/format/base';
-import { encodeGroup, FrameKind } from './disk/format/frame';
+import { encodeGroup, FrameKind, runningAfter } from './disk/format/frame';
 import { FilterIndex } from './disk/indexes/filters/filter-index';
 import type { Found } from './disk/indexes/runs/postings';
-import { messageHashOf, textHashOf } from './disk/indexes/text-hash';
+import { isTextOf, storedHashOf, UNKNOWN_TEXT } from './disk/indexes/text-hash';
 import { copyOfPart, joinEntries, withinLimits } from './disk/segments/reading/tail-cache';
 import {
   type EntryBytes,
+  type ErasureStatus,
+  type FinishedErasure,
   type FrameBytes,
+  finishedErasureOf,
   type LogStore,
   type ReadLimits,
   type SnapshotPiece,
@@ -46,6 +49,7 @@ interface Kept {
   readonly baseIds: ReadonlyMap<string, Found>;
   readonly baseStreams: StreamIndex;
   readonly records: readonly LogRecord[];
+  readonly erasedIndex?: number;
 }
 
 /**
@@ -98,6 +102,9 @@ export class MemoryLogStore implements LogStore {
     outline: this.outline,
     stableIndex: () => this.durableIndex,
   });
+  rewriteCount = 0;
+  /** The index of the newest erase record that has been applied. */
+  private erasedIndex: number;
   private closed = false;
 
   /** @param kept the state of a closed store of this process. By default the store is new and empty. */
@@ -114,6 +121,7 @@ export class MemoryLogStore implements LogStore {
     this.storeId = kept.storeId;
     this.hardState = kept.hardState;
     this.base = kept.base;
+    this.erasedIndex = kept.erasedIndex ?? 0;
     this.streams = kept.baseStreams;
     for (const each of [this.opened, this.outline]) each.restore(kept.base.outline);
     for (const [id, entry] of kept.baseIds) this.named.set(id, entry);
@@ -139,10 +147,10 @@ export class MemoryLogStore implements LogStore {
   reopened(): MemoryLogStore {
     // As after a restart, the node fetches the log again under a new store id.
     if (this.isRenewalAsked) return new MemoryLogStore();
-    const { storeId, hardState, base, records } = this;
+    const { storeId, hardState, base, records, erasedIndex } = this;
     const baseIds = new Map([...this.named].filter(([, { index }]) => index <= this.baseIndex));
     const baseStreams = this.streams.copyUpTo(this.baseIndex);
-    return new MemoryLogStore({ storeId, hardState, base, baseIds, baseStreams, records });
+    return new MemoryLogStore({ storeId, hardState, base, baseIds, baseStreams, records, erasedIndex });
   }
 
   get durableIndex(): number {
@@ -169,12 +177,12 @@ export class MemoryLogStore implements LogStore {
   private take(records: readonly LogRecord[]): void {
     const kinds = takeRecords(this.outline, records);
     records.forEach((record, at) => {
-      this.running.push(crc32(record.bytes, this.checksum));
+      this.running.push(runningAfter(record, this.checksum));
       this.records.push(record);
       this.streams.add(record);
       this.consumers.add(record);
       if (kinds[at] === FrameKind.namedEntry && record.id !== null)
-        this.named.set(record.id, { index: record.index, value: textHashOf(record.bytes) });
+        this.named.set(record.id, { index: record.index, value: storedHashOf(record.bytes) });
     });
   }
 
@@ -228,6 +236,35 @@ export class MemoryLogStore implements LogStore {
     this.records.splice(0, count);
     this.running.splice(0, count);
     await this.filters.purgeUpTo(this.outline.seqAt(index));
+  }
+
+  get erasure(): ErasureStatus {
+    const { erasedIndex: finishedIndex } = this;
+    const isPending = this.outline.erasureAt(this.hardState.commit) > finishedIndex;
+    return { finishedIndex, appliedIndex: finishedIndex, isPending };
+  }
+
+  async erase(): Promise<readonly FinishedErasure[]> {
+    this.checkOpen();
+    const { records, running, outline, baseIndex, named } = this;
+    const pending = outline.erasuresBetween(this.erasedIndex, this.hardState.commit);
+    if (pending.length === 0) return [];
+    const erasures = pending.map((index) => erasureAt(outline, index, records[index - baseIndex - 1]));
+    const selection = new ErasureSelection(erasures.map(({ control }) => control));
+    for (const [at, record] of records.entries()) {
+      const blank = selection.changes(record) ? selection.blankOf(record) : null;
+      records[at] = blank ?? record;
+      running[at] = runningAfter(blank ?? record, running[at - 1] ?? this.base.running);
+      if (blank?.id && named.get(blank.id)?.index === blank.index)
+        named.set(blank.id, { index: blank.index, value: UNKNOWN_TEXT });
+    }
+    for (const [id, { index }] of named)
+      if (index <= baseIndex && selection.mayName(outline.seqAt(index))) named.set(id, { index, value: UNKNOWN_TEXT });
+    this.erasedIndex = pending.at(-1) as number;
+    this.rewriteCount += 1;
+    await this.filters.withdraw({ first: 1, last: outline.seqAt(this.erasedIndex) });
+    this.filters.resume();
+    return erasures.map(finishedErasureOf);
   }
 
   /** Does nothing, because this store never sets records aside. */
@@ -325,7 +362,7 @@ export class MemoryLogStore implements LogStore {
     this.checkOpen();
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
     const found = this.named.get(id);
-    return found === undefined ? null : found.value === messageHashOf(content);
+    return found === undefined ? null : isTextOf(found.value, content);
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Makes records that follow one another, for the tests of the log stores. */
 import { type Entry, generatedId } from '#protocol/entry';
-import { controlRecord, entryRecord, type LogRecord } from '#protocol/record';
+import { controlRecord, type EraseControl, entryRecord, type LogRecord } from '#protocol/record';
 
 export const NO_LIMITS = { to: Number.MAX_SAFE_INTEGER, maxBytes: Number.MAX_SAFE_INTEGER, maxRecords: 1_000_000 };
 
@@ -44,6 +44,13 @@ export class RecordSource {
   trimRecord(first: number, idsFrom = 1): LogRecord {
     this.index += 1;
     const control = { control: 'trim', first, ...(idsFrom > 1 ? { idsFrom } : {}) } as const;
+    return controlRecord({ index: this.index, epoch: this.epoch, seq: this.seq }, control);
+  }
+
+  /** @param selection without `upTo`, it reaches the last entry */
+  eraseRecord(selection: Partial<EraseControl>): LogRecord {
+    this.index += 1;
+    const control = { control: 'erase', upTo: this.seq, ...selection } as const;
     return controlRecord({ index: this.index, epoch: this.epoch, seq: this.seq }, control);
   }
 

@@ -27,7 +27,7 @@ const ODD_MESSAGES = [
 ];
 
 export function checksumOf(records: readonly LogRecord[]): number {
-  return records.reduce((running, { bytes }) => crc32(bytes, running), 0);
+  return records.reduce((running, { bytes, control }) => crc32(bytes, control?.control === 'erase' ? 0 : running), 0);
 }
 
 /** Everything from `from` on, in as many reads as it takes. */
@@ -68,6 +68,50 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       expect([store.streamAt('busy', 9), store.positionAt('busy', 9)]).toEqual([{ index: 4, version: 2 }, 0]);
       store = (await factory.reopen?.(store)) ?? store;
       checkStreams(store, log.slice(0, 4));
+    });
+
+    test('an erasure blanks what it selects once it is committed, and changes nothing else', async () => {
+      const content = { type: 'visit', headers: { email: 'ann@example.com' }, message: 'secret' };
+      const log = [source.epochRecord(), source.formatRecord()];
+      log.push(
+        source.entry({ ...content, id: 'a', stream: 'clinic-7.a', version: 1 }),
+        source.entry({ ...content, id: 'b', stream: 'clinic-70.a', version: 1 }),
+        source.entry({ ...content, stream: 'clinic-7.reader', version: 1, position: 1 }),
+        source.entry({ stream: 'clinic-7.a', version: 2, headers: { 'rlog-erasure-notice': 'true' }, message: '{}' }),
+        source.entry(content),
+        source.entry({ ...content, stream: 'clinic-7.a', version: 3 }),
+        source.eraseRecord({ upTo: 5, prefixes: ['clinic-7.'], seqs: [[5, 6]], by: 'ops', count: 2 }),
+        source.entry({ ...content, stream: 'clinic-7.a', version: 4 }),
+      );
+      await store.append(log);
+      expect([await store.erase(), store.erasure.isPending]).toEqual([[], false]);
+      await store.saveHardState({ ...NO_HARD_STATE, identity: source.reign, commit: 10 });
+      expect(store.erasure).toEqual({ finishedIndex: 0, appliedIndex: 0, isPending: true });
+
+      expect(await store.erase()).toEqual([{ index: 9, by: 'ops', count: 2 }]);
+
+      const entries = log.map(({ bytes }) => JSON.parse(Buffer.from(bytes).toString()));
+      for (const at of [2, 6]) Object.assign(entries[at], { headers: { 'rlog-erased': 'true' }, message: '' });
+      for (const reopen of [null, factory.reopen]) {
+        store = (await reopen?.(store)) ?? store;
+        expect((await readAll(store)).map(({ bytes }) => JSON.parse(Buffer.from(bytes).toString()))).toEqual(entries);
+        expect(store.erasure).toEqual({ finishedIndex: 9, appliedIndex: 9, isPending: false });
+        expect(store.checksum).toBe(checksumOf(log.slice(8)));
+        expect([store.seqOfId('a'), store.hadText('a', { ...content, stream: 'clinic-7.a' })]).toEqual([1, null]);
+        expect(store.hadText('b', { ...content, stream: 'clinic-70.a' })).toBe(true);
+        checkStreams(store, log);
+      }
+    });
+
+    test('an entry that arrives blank has no content hash', async () => {
+      await store.append([
+        source.entry({ id: 'blank', headers: { 'rlog-erased': 'true' }, message: '' }),
+        source.entry({ id: 'empty', message: '' }),
+      ]);
+      expect([store.hadText('blank', { message: 'm' }), store.hadText('empty', { message: 'm' })]).toEqual([
+        null,
+        false,
+      ]);
     });
 
     test('a scattered read keeps its order, and stops at its limit or the end', async () => {

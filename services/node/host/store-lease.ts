@@ -42,6 +42,8 @@ const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' 
   renew: 'replace',
   installSnapshot: 'replace',
   installIndexes: 'replace',
+  // An erasure belongs to the store and not to the role, so it goes on across a handover.
+  erase: 'read',
   probe: 'read',
   read: 'read',
   readAt: 'read',

@@ -40,6 +40,8 @@ export interface Hole {
   readonly last: number;
   /** Whether the store's id and stream indexes cover the hole's entries. */
   readonly isIndexed: boolean;
+  /** The store has a complete copy, which an erasure has yet to write. */
+  readonly isCopied?: boolean;
 }
 
 /** The data that a store has lost to corruption. */
@@ -330,7 +332,7 @@ function trimmedIndexOf({ outline, first, commit }: RepairFacts): number {
 function questionsOf(facts: RepairFacts): Question[] {
   const questions: Question[] =
     facts.lacksIndex && !facts.isTakingSnapshot ? [{ hole: null, from: facts.baseIndex }] : [];
-  for (const hole of wantedHoles(facts)) {
+  for (const hole of wantedHoles(facts).filter(({ isCopied }) => isCopied !== true)) {
     const trimmed = trimmedIndexOf(facts);
     if (hole.last > trimmed || !facts.isTakingSnapshot) questions.push({ hole, from: hole.next });
     if (hole.next <= trimmed && trimmed < hole.last) questions.push({ hole, from: trimmed + 1 });

@@ -17,6 +17,7 @@ import { hasBeginPermission } from '../begin-permission';
 import { StorageError } from '../log-store';
 import { damagedFault } from '../storage-fault';
 import { identityOfRecords } from '../store-identity';
+import { recoverFinished } from './erasure/finished';
 import { keepSpare, type LogBase, type LogPoint, NO_BASE, pointOf, readBase } from './format/base';
 import { readDroppedConsumers } from './format/dropped-consumers';
 import { createStore, MANIFEST, MARKER, type Manifest, readHardState, readManifest, StoreFiles } from './format/files';
@@ -74,6 +75,8 @@ export interface DiskOptions {
   readonly pieceBytes?: number;
   /** The bytes that one step of a segment split copies, for tests. */
   readonly splitBytes?: number;
+  /** The number of records in a window of an erasure, for tests. */
+  readonly windowRecords?: number;
   /** Called between chunks of some MiB while the log is verified. */
   readonly onProgress: (progress: ScanProgress) => void;
   /**
@@ -215,6 +218,9 @@ async function recoverStore(
   await indexes.saveTruncation();
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
+  // A snapshot brings erase records without an append.
+  if (outline.erasureAt() > 0) await files.allowErasures();
+  const erasedIndex = await space.spend(() => recoverFinished(options, outline, files.hardState.commit));
   // The spare is a copy of base.json, from which a repair can restore that file.
   await keepSpare(options);
   const log = new SegmentedLog(
@@ -237,7 +243,7 @@ async function recoverStore(
     setAside,
     onDamage: options.onDamage ?? (() => undefined),
     report: options.onRepair ?? (() => undefined),
-    found: { holes, controlCount: controls.count },
+    found: { holes, controlCount: controls.count, erasedIndex },
     mayBootstrap: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
     opened,
     openedPart: part,
@@ -245,6 +251,7 @@ async function recoverStore(
     cacheBytes,
     pieceBytes: options.pieceBytes,
     splitBytes: options.splitBytes,
+    windowRecords: options.windowRecords,
     repairWaitMs: options.repairWaitMs ?? 0,
     space,
     lock,

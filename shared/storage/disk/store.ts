@@ -17,10 +17,11 @@
  *    durable view.
  * 2. The tail cache holds every record that is not durable.
  * 3. base ≤ saved commit index ≤ durable index. Committed records are never truncated, and only committed
- *    records are dropped or patched. A segment is split only to drop committed records, but the split may
- *    move uncommitted records to another file.
+ *    records are dropped, patched or erased. A segment is split only to drop committed records, but the split
+ *    may move uncommitted records to another file.
  * 4. The runs of the indexes cover all records up to the base. A *gap* is a hole whose records were never
  *    indexed. Postings after the first gap stay in memory, and enter no run (indexes/indexes.ts).
+ * 5. An erase record begins a segment, and only the first frame of a segment restarts the running CRC.
  *
  * The following operations change several files, so a crash can leave them half done. Each first writes a
  * *note* file, from which the next open resumes it. The open handles the notes in this order:
@@ -54,6 +55,8 @@ import type {
   Abandonment,
   DropPoint,
   EntryBytes,
+  ErasureStatus,
+  FinishedErasure,
   FrameBytes,
   LogStore,
   PeerLog,
@@ -71,7 +74,7 @@ import { probeDisk } from './format/probe';
 import type { Segment } from './format/segment';
 import { FilterIndex } from './indexes/filters/filter-index';
 import { PartFiles } from './indexes/filters/part-files';
-import { messageHashOf } from './indexes/text-hash';
+import { isTextOf } from './indexes/text-hash';
 import type { DiskSpace } from './io/disk-space';
 import type { Gatherer } from './io/gathering/gatherer';
 import type { StoreLock } from './io/lock/lock';
@@ -79,6 +82,7 @@ import type { SyncCount } from './io/sync-count';
 import { Appending } from './operations/appending';
 import { StoreChanges } from './operations/changes';
 import { Dropping } from './operations/dropping';
+import { Erasing } from './operations/erasing';
 import { groupTargetOf } from './operations/group-target';
 import { Repairing } from './operations/repairing';
 import { Snapshotting } from './operations/snapshotting';
@@ -104,8 +108,15 @@ export interface DiskLogStoreParts extends StoreParts {
   /** The reader of many small file ranges, such as index blocks. It uses a thread of its own. */
   readonly gatherer: Gatherer;
   readonly onDamage: (error: unknown) => void;
-  /** The findings of the open: the holes in the log, and the count of control records in controls.json. */
-  readonly found: { readonly holes: readonly DamagedRange[]; readonly controlCount: number };
+  /**
+   * The findings of the open: the holes in the log, the count of control records in controls.json, and the
+   * index of the newest finished erase record.
+   */
+  readonly found: {
+    readonly holes: readonly DamagedRange[];
+    readonly controlCount: number;
+    readonly erasedIndex: number;
+  };
   /** Returns whether the log has another node, which could supply a copy of damaged data. */
   readonly hasPeers: () => boolean;
   /** The time for which reads wait for the repair of a hole. */
@@ -115,6 +126,8 @@ export interface DiskLogStoreParts extends StoreParts {
   readonly pieceBytes: number | undefined;
   /** The bytes that one step of a segment split copies. Only tests set it. */
   readonly splitBytes: number | undefined;
+  /** The number of records in a window of an erasure. Only tests set it. */
+  readonly windowRecords: number | undefined;
   readonly space: DiskSpace;
   /** The folder's lock. The store checks it before each write, and releases it at the very end of `close`. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
@@ -133,6 +146,7 @@ export class DiskLogStore implements LogStore {
   mayBootstrap: boolean;
   scrubbedAt: number | null = null;
   scrubSource?: ScrubSource;
+  rewriteCount = 0;
 
   private readonly outline: LogOutline;
   private readonly writer: GroupWriter;
@@ -144,6 +158,7 @@ export class DiskLogStore implements LogStore {
   private readonly dropping: Dropping;
   private readonly snapshotting: Snapshotting;
   private readonly repairing: Repairing;
+  private readonly erasing: Erasing;
   private readonly ending = new AbortController();
   /** Aborts when `close` is called. */
   readonly closed = this.ending.signal;
@@ -197,7 +212,9 @@ export class DiskLogStore implements LogStore {
       invalidateReads,
     });
     const { snapshots, dropping } = this;
-    this.snapshotting = new Snapshotting({ ...parts, snapshots, dropping, checksumAt }, changes);
+    const isErasing = (): boolean => this.erasing.isErasing;
+    const read: LogStore['read'] = (from, limits) => this.read(from, limits);
+    this.snapshotting = new Snapshotting({ ...parts, snapshots, dropping, checksumAt, isErasing }, changes);
     this.repairing = new Repairing(
       {
         ...parts,
@@ -206,10 +223,28 @@ export class DiskLogStore implements LogStore {
         cache,
         controlCount: parts.found.controlCount,
         flushableIndex,
-        read: (from, limits) => this.read(from, limits),
+        read,
+        isErasing,
         renew: (abandonment) => this.renew(abandonment),
       },
       changes,
+    );
+    this.erasing = new Erasing(
+      {
+        ...parts,
+        ...{ holes, filters, snapshots, flushableIndex, read, closed: this.closed },
+        readAt: (indexes, maxBytes) => this.readAt(indexes, maxBytes),
+        exclusively: (work) => dropping.exclusively(work),
+        replaceCheckpoint: () => dropping.replaceCheckpoint(),
+        writeHeader: this.repairing.writeHeader,
+        onRewritten: (index) => {
+          cache.evict(index, 0);
+          invalidateReads();
+          this.rewriteCount += 1;
+        },
+      },
+      changes,
+      parts.found.erasedIndex,
     );
     holes.add(parts.found.holes);
   }
@@ -246,6 +281,10 @@ export class DiskLogStore implements LogStore {
     // another node.
     const lacksIndex = this.parts.indexes.isLossy && this.parts.hasPeers();
     return holes.length === 0 && !lacksIndex ? NO_DAMAGE : { holes, lacksIndex };
+  }
+
+  get erasure(): ErasureStatus {
+    return this.erasing.status;
   }
 
   get durableIndex(): number {
@@ -370,6 +409,10 @@ export class DiskLogStore implements LogStore {
     });
   }
 
+  erase(): Promise<readonly FinishedErasure[]> {
+    return this.erasing.erase();
+  }
+
   async pruneSetAside(peer: PeerLog | null): Promise<void> {
     this.changes.checkOpen();
     this.parts.lock.check();
@@ -484,7 +527,7 @@ export class DiskLogStore implements LogStore {
     // looked up in the index.
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
     const found = this.parts.indexes.findId(id);
-    return found === null ? null : found.value === messageHashOf(content);
+    return found === null ? null : isTextOf(found.value, content);
   }
 
   settled(): Promise<void> {
@@ -498,6 +541,7 @@ export class DiskLogStore implements LogStore {
   }
 
   private async closeAll(): Promise<void> {
+    await this.erasing.settled();
     await this.dropping.settled();
     await this.filters.close();
     await this.parts.setAside.settled();

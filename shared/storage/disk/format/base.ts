@@ -119,15 +119,17 @@ export async function writeBase({ fileSystem, directory }: StoreLocation, base: 
 
 /**
  * Copies base.json to the spare, unless the spare is current or base.json is missing or damaged. A lack of
- * free space or file descriptors is ignored. Any other failure rejects.
+ * free space or file descriptors only makes it resolve with false. Any other failure rejects.
  */
-export async function keepSpare({ fileSystem, directory }: StoreLocation): Promise<void> {
+export async function keepSpare({ fileSystem, directory }: StoreLocation): Promise<boolean> {
   try {
     const content = await fileSystem.readAll(join(directory, BASE));
-    if (!isChecked(content) || (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content)) return;
-    await replaceSmallFile(fileSystem, { directory, name: SPARE_BASE }, content);
+    if (isChecked(content) && (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content) !== true)
+      await replaceSmallFile(fileSystem, { directory, name: SPARE_BASE }, content);
+    return true;
   } catch (error) {
     if (!isTransient(error) && !isOutOfResources(error)) throw error;
+    return false;
   }
 }
 

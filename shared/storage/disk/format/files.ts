@@ -37,6 +37,11 @@ import { SyncMarker } from './sync-marker';
  * one of format 2 has no streams. Their files are valid in format 3, so the open only raises the number.
  */
 export const STORE_FORMAT = 3;
+/**
+ * The format of a store whose log has an erase record. Release 0.10.0 would take the restarted checksums for
+ * damage. Only the first such record raises the format, so that a rollback works until then.
+ */
+export const ERASED_FORMAT = 4;
 
 export const MANIFEST = 'store.json';
 export const BASE = 'base.json';
@@ -45,6 +50,8 @@ export const HARD_STATE_FILE = 'promise.json';
 export const MARKER = 'synced';
 /** The file name of the request for a new store id. */
 export const RENEW = 'renew';
+/** The file that names the newest finished erasure (../erasure/). Removing it makes the store check them again. */
+export const ERASED = 'erased.json';
 export const CHECKPOINT = 'checkpoint.json';
 /** The subfolders of the id index and the stream index. */
 export const IDS = 'ids';
@@ -60,7 +67,7 @@ export interface StoreLocation {
 
 /** The content of store.json. */
 export interface Manifest {
-  readonly format: 1 | 2 | typeof STORE_FORMAT;
+  readonly format: 1 | 2 | typeof STORE_FORMAT | typeof ERASED_FORMAT;
   readonly storeId: string;
   /**
    * The LOG_NAME of the node that first opened the store. Null for a store of release 0.1.0, which did not
@@ -79,7 +86,10 @@ export async function readManifest({ fileSystem, directory }: StoreLocation): Pr
   const value = await readSmallFile(fileSystem, { directory, name: MANIFEST });
   if (value === null) return null;
   const { format, storeId, logName, log } = value as Readonly<Record<string, unknown>>;
-  if ((format !== 1 && format !== 2 && format !== STORE_FORMAT) || typeof storeId !== 'string') {
+  if (
+    (format !== 1 && format !== 2 && format !== STORE_FORMAT && format !== ERASED_FORMAT) ||
+    typeof storeId !== 'string'
+  ) {
     throw laterVersionFault(`${join(directory, MANIFEST)}: format ${String(format)} is not known to this version`);
   }
   return {
@@ -195,13 +205,18 @@ export class StoreFiles {
    */
   async complete({ logName, log }: { readonly logName: string; readonly log: Identity | null }): Promise<void> {
     const isLonger = extendsLog(log, this.manifest.log);
-    if (this.manifest.format === STORE_FORMAT && this.manifest.logName !== null && !isLonger) return;
+    if (this.manifest.format >= STORE_FORMAT && this.manifest.logName !== null && !isLonger) return;
     await this.replaceManifest({
       ...this.manifest,
-      format: STORE_FORMAT,
+      format: this.manifest.format === ERASED_FORMAT ? ERASED_FORMAT : STORE_FORMAT,
       logName: this.manifest.logName ?? logName,
       log: isLonger ? log : this.manifest.log,
     });
+  }
+
+  /** Raises the format to that of a store with an erase record. */
+  async allowErasures(): Promise<void> {
+    if (this.manifest.format !== ERASED_FORMAT) await this.replaceManifest({ ...this.manifest, format: ERASED_FORMAT });
   }
 
   /** Saves the hard state. Its identity must equal the saved one or be a later branch of it. */

@@ -4,17 +4,21 @@
  *
  *      0  u32  magic, FF 52 4C FE: FF and FE never occur in UTF-8, so no text can look like a frame
  *      4  u32  length of the record's bytes
- *      8  u48  index     14  u48  epoch     20  u48  seq     26  u8  kind     27  u8  1 if in a stream
+ *      8  u48  index     14  u48  epoch     20  u48  seq     26  u8  kind     27  u8  flags
  *     28  u32  position in its group (one write), 0 for the first; see tail-verdict.ts
  *     32  u32  running CRC-32 of all records' bytes up to and including this one
  *     36  u32  CRC-32 of the 36 bytes before
+ *
+ * The flags are 1 for an entry of a stream, and 2 if the running CRC *restarts*: it then begins at 0 with this
+ * record. An erase record restarts it, and so does the first frame of a segment that an erasure has rewritten
+ * (../erasure/). In a segment, only the first frame can have that flag.
  *
  * The running CRC also verifies this record: continuing the previous frame's running CRC over the record's
  * bytes must yield it. A second CRC of the record alone would double the cost and detect nothing more. The
  * header has a CRC of its own, so that a damaged length is not mistaken for a file that ends too early.
  */
 import { crc32 } from 'node:zlib';
-import type { LogRecord } from '#protocol/record';
+import { type LogRecord, restartsChecksum } from '#protocol/record';
 
 export const FRAME_HEADER_BYTES = 40;
 /** The offset of the running CRC, both in a frame header and in a segment header. */
@@ -44,6 +48,8 @@ export class Frame {
   kind = 0;
   /** The record is an entry of a stream. */
   hasStream = false;
+  /** The running CRC begins at 0 with this record, whatever `runningBefore` is. */
+  restarts = false;
   groupPosition = 0;
   running = 0;
   buffer: Buffer = FRAME_MAGIC;
@@ -68,13 +74,20 @@ export class Frame {
 
   /** Whether continuing `runningBefore` over the record's bytes yields `running`. */
   get isIntact(): boolean {
-    return crc32(this.bytes, this.runningBefore) === this.running;
+    return crc32(this.bytes, this.restarts ? 0 : this.runningBefore) === this.running;
   }
 }
 
 const MAGIC = FRAME_MAGIC.readUInt32LE(0);
 const HIGH = 2 ** 32;
 const CHECKED_BYTES = 36;
+const FLAGS_AT = 27;
+const [HAS_STREAM, RESTARTS] = [1, 2];
+
+/** Returns the running CRC after a record that is appended. */
+export function runningAfter(record: Pick<LogRecord, 'bytes' | 'control'>, before: number): number {
+  return crc32(record.bytes, restartsChecksum(record) ? 0 : before);
+}
 
 /**
  * Decodes the header at offset `at` into `into`, and returns false if it is not intact. The buffer must have
@@ -97,7 +110,9 @@ export function readFrameHeader(buffer: Buffer, at: number, into: Frame, verifie
   into.epoch = getUint48(view, at + 14);
   into.seq = getUint48(view, at + 20);
   into.kind = view.getUint8(at + 26);
-  into.hasStream = view.getUint8(at + 27) === 1;
+  const flags = view.getUint8(at + FLAGS_AT);
+  into.hasStream = (flags & HAS_STREAM) !== 0;
+  into.restarts = (flags & RESTARTS) !== 0;
   into.groupPosition = view.getUint32(at + 28, true);
   into.running = view.getUint32(at + 32, true);
   return true;
@@ -137,8 +152,15 @@ export interface KindedRecords {
   readonly kinds: readonly number[];
 }
 
-/** Encodes the records of several appends, in order, as one group. Returns null if there are no records. */
-export function encodeGroup(appends: readonly KindedRecords[], runningBefore: number): EncodedGroup | null {
+/**
+ * Encodes the records of several appends, in order, as one group. Returns null if there are no records.
+ * @param restartsFirst restarts the running CRC at the first record, whatever its kind
+ */
+export function encodeGroup(
+  appends: readonly KindedRecords[],
+  runningBefore: number,
+  restartsFirst = false,
+): EncodedGroup | null {
   const firstIndex = appends.find(({ records }) => records.length > 0)?.records[0]?.index;
   if (firstIndex === undefined) return null;
   const bytes = Buffer.allocUnsafe(groupBytes(appends));
@@ -156,11 +178,13 @@ export function encodeGroup(appends: readonly KindedRecords[], runningBefore: nu
         points.push({ index: record.index, offset: at, runningBefore: running, size });
         nextPoint = at + POINT_SPACING_BYTES;
       }
-      running = crc32(record.bytes, running);
+      const restarts = restartsChecksum(record) || (restartsFirst && at === 0);
+      running = crc32(record.bytes, restarts ? 0 : running);
       writeFrame({ bytes, view }, at, record, {
         kind: kinds[each] ?? 0,
         groupPosition: record.index - firstIndex,
         running,
+        restarts,
       });
       at += size;
       lastIndex = record.index;
@@ -178,7 +202,7 @@ function groupBytes(appends: readonly KindedRecords[]): number {
 }
 
 /** A DataView reads and writes a number in one instruction; `Buffer`'s methods go byte by byte. */
-function viewOf(bytes: Uint8Array): DataView {
+export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
@@ -186,7 +210,7 @@ function writeFrame(
   { bytes, view }: { readonly bytes: Buffer; readonly view: DataView },
   at: number,
   record: LogRecord,
-  { kind, groupPosition, running }: { kind: number; groupPosition: number; running: number },
+  { kind, groupPosition, running, restarts }: Pick<Frame, 'kind' | 'groupPosition' | 'running' | 'restarts'>,
 ): void {
   view.setUint32(at, MAGIC, true);
   view.setUint32(at + 4, record.bytes.length, true);
@@ -194,11 +218,32 @@ function writeFrame(
   setUint48(view, at + 14, record.epoch);
   setUint48(view, at + 20, record.seq);
   view.setUint8(at + 26, kind);
-  view.setUint8(at + 27, record.stream === undefined ? 0 : 1);
+  view.setUint8(at + FLAGS_AT, (record.stream === undefined ? 0 : HAS_STREAM) | (restarts ? RESTARTS : 0));
   view.setUint32(at + 28, groupPosition, true);
   view.setUint32(at + 32, running, true);
   view.setUint32(at + CHECKED_BYTES, headerCrcAt(view, at), true);
   bytes.set(record.bytes, at + FRAME_HEADER_BYTES);
+}
+
+/**
+ * Writes a copy of `frame` that has this record, and returns the running CRC after it.
+ * @param before the running CRC before the copy, or null to restart it
+ */
+export function copyFrame(
+  frame: Frame,
+  record: Uint8Array,
+  before: number | null,
+  into: Pick<Frame, 'buffer' | 'view' | 'at'>,
+): number {
+  const { buffer, view, at } = into;
+  const running = crc32(record, before ?? 0);
+  for (let word = 0; word < CHECKED_BYTES; word += 4) view.setUint32(at + word, frame.view.getUint32(frame.at + word));
+  view.setUint32(at + 4, record.length, true);
+  view.setUint8(at + FLAGS_AT, (frame.hasStream ? HAS_STREAM : 0) | (before === null ? RESTARTS : 0));
+  view.setUint32(at + RUNNING_AT, running, true);
+  view.setUint32(at + CHECKED_BYTES, headerCrcAt(view, at), true);
+  buffer.set(record, at + FRAME_HEADER_BYTES);
+  return running;
 }
 
 function headerCrcAt({ buffer, byteOffset }: DataView, at: number): number {

@@ -34,17 +34,19 @@ export function packRecords(buffer: Buffer, from: ScanPosition, visit: FrameVisi
   const ends: number[] = [];
   const runnings: number[] = [];
   let end = 0;
+  let first = from;
   const scanned = scanHeaders(buffer, from, (frame: Frame) => {
     const start = frame.at + FRAME_HEADER_BYTES;
+    if (frame.restarts && end === 0) first = { ...from, running: 0 };
     buffer.copyWithin(end, start, start + frame.length);
     end += frame.length;
     ends.push(end);
     runnings.push(frame.running);
     return visit(frame);
   });
-  const running = crc32(buffer.subarray(0, end), from.running);
+  const running = crc32(buffer.subarray(0, end), first.running);
   if (running === scanned.running) return { buffer, ends, end: scanned };
-  return { buffer, ends, end: firstDamaged(buffer, from, ends, runnings) };
+  return { buffer, ends, end: firstDamaged(buffer, first, ends, runnings) };
 }
 
 /** Verifies the packed records one by one, and returns the position before the first damaged record. */

@@ -83,6 +83,10 @@ export class ReadPoints {
     this.count += 1;
   }
 
+  setFirstRunning(running: number): void {
+    this.words[RUNNING] = running;
+  }
+
   /** Removes the points after the frame of `index`. The first point always stays. */
   truncateAfter(index: number): void {
     this.count = Math.max(1, this.countUpTo(index));

@@ -55,9 +55,9 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
 }
 
 /**
- * Recovers the running CRC after one damaged frame, which is needed to verify the next record. There are two
- * candidates: the CRC field in the damaged frame's header, and the CRC computed over its record. Returns the
- * candidate with which the `next` record matches its checksum, or undefined if neither does.
+ * Recovers the running CRC after one damaged frame, which is needed to verify the next record. The
+ * candidates are the CRC field in the damaged frame's header, and the CRC computed over its record, with and
+ * without a restart. Returns the one with which the `next` record matches its checksum, or undefined.
  * @param bytes the damaged frame, followed by the `next` frame
  * @param before the running CRC before the damaged frame
  */
@@ -67,7 +67,8 @@ export function runningAcross(
   next: Pick<Frame, 'size' | 'running'>,
 ): number | undefined {
   const at = bytes.length - next.size;
-  return [bytes.readUInt32LE(RUNNING_AT), crc32(bytes.subarray(FRAME_HEADER_BYTES, at), before)].find(
+  const record = bytes.subarray(FRAME_HEADER_BYTES, at);
+  return [bytes.readUInt32LE(RUNNING_AT), crc32(record, before), crc32(record)].find(
     (each) => crc32(bytes.subarray(at + FRAME_HEADER_BYTES), each) === next.running,
   );
 }

@@ -4,8 +4,11 @@
  * A segment file is a header followed by frames (frame.ts). It is named after its first index, so the names
  * sort in log order. The header is:
  *
- *      0  "RLOGSEG1"     8  store id, 16 characters     24  u48 first index     30  u16 0
+ *      0  "RLOGSEG1"     8  store id, 16 characters     24  u48 first index     30  u16 1 if detached
  *     32  u32 running CRC before the first record     36  u32 CRC-32 of the 36 bytes before
+ *
+ * A *detached* header has 0 instead of that CRC, and its segment's first frame restarts the running CRC. An
+ * erasure detaches a header while it replaces the previous segment (../erasure/chains.ts).
  *
  * In memory, a `Segment` holds the position of its end and its *read points*: a sparse index of the frames at
  * which a read can start (read-points.ts). Where read points are missing, a read first *searches* the file
@@ -40,15 +43,17 @@ interface SegmentStart {
   readonly firstIndex: number;
   /** The running CRC-32 of all records before the segment. */
   readonly running: number;
+  readonly isDetached?: boolean;
 }
 
 /** Encodes the header, `SEGMENT_HEADER_BYTES` long, with its CRC. */
-export function encodeSegmentHeader({ storeId, firstIndex, running }: SegmentStart): Buffer {
+export function encodeSegmentHeader({ storeId, firstIndex, running, isDetached = false }: SegmentStart): Buffer {
   const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
   header.write(MAGIC, 0, 'latin1');
   header.write(storeId, 8, 16, 'latin1');
   header.writeUIntLE(firstIndex, 24, 6);
-  header.writeUInt32LE(running, 32);
+  header.writeUInt16LE(Number(isDetached), 30);
+  header.writeUInt32LE(isDetached ? 0 : running, 32);
   header.writeUInt32LE(crc32(header.subarray(0, CRC_AT)), CRC_AT);
   return header;
 }
@@ -61,6 +66,7 @@ export function decodeSegmentHeader(header: Buffer): SegmentStart | null {
     storeId: header.toString('latin1', 8, 24),
     firstIndex: header.readUIntLE(24, 6),
     running: header.readUInt32LE(32),
+    ...(header.readUInt16LE(30) === 1 && { isDetached: true }),
   };
 }
 
@@ -74,7 +80,8 @@ export function startFault(
 ): string | null {
   const { storeId, lastIndex, running } = before;
   if (start.storeId !== storeId) return `belongs to store ${start.storeId}, not to ${storeId}`;
-  if (start.firstIndex !== lastIndex + 1 || start.running !== running) return `does not follow record ${lastIndex}`;
+  const continuesCrc = start.isDetached === true || start.running === running;
+  if (start.firstIndex !== lastIndex + 1 || !continuesCrc) return `does not follow record ${lastIndex}`;
   return null;
 }
 
@@ -112,6 +119,8 @@ export class Segment {
   generation = 0;
   /** True if the open has found the segment's header damaged or torn. */
   lacksHeader = false;
+  /** True while the header in the file is detached. */
+  isDetached = false;
 
   private readonly points: ReadPoints;
 
@@ -135,9 +144,19 @@ export class Segment {
     return { index: this.lastIndex, offset: this.end, running: this.running };
   }
 
-  headerFor(storeId: string): Buffer {
+  headerFor(storeId: string, isDetached = this.isDetached): Buffer {
     const start = this.positionBefore(0);
-    return encodeSegmentHeader({ storeId, firstIndex: this.firstIndex, running: start.running });
+    return encodeSegmentHeader({
+      storeId,
+      firstIndex: this.firstIndex,
+      running: start.running,
+      isDetached,
+    });
+  }
+
+  /** Notes another running CRC before the segment. Its first frame must restart the CRC. */
+  follow(running: number): void {
+    this.points.setFirstRunning(running);
   }
 
   /**

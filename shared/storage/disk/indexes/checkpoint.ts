@@ -9,6 +9,7 @@
  *   (segments/covered-log.ts). Otherwise the open reads the whole log.
  * - It is removed durably before records that it covers are truncated. A crash in between leaves the whole
  *   log without a checkpoint, rather than a checkpoint of records that are gone.
+ * - It is removed before an erasure replaces a segment, which changes the sizes and CRCs that it describes.
  * - It is also removed when damage is found that cannot be patched. The next open then reads the whole log,
  *   and repairs the store.
  *
@@ -60,6 +61,7 @@ export class CheckpointKeeper {
   private writing: Promise<void> = Promise.resolve();
   private isWriting = false;
   private isForbidden = false;
+  private isSuspended = false;
 
   constructor(
     private readonly location: StoreLocation,
@@ -108,6 +110,17 @@ export class CheckpointKeeper {
     this.coveredIndex = 0;
   }
 
+  /** Removes the checkpoint durably, and writes none until `work` has ended. Rejects like `dropAbove`. */
+  async without(work: () => Promise<void>): Promise<void> {
+    this.isSuspended = true;
+    try {
+      await this.dropAbove(-1);
+      await work();
+    } finally {
+      this.isSuspended = false;
+    }
+  }
+
   /**
    * Runs a read of the log. If the read finds damage, this method removes the checkpoint and stops writing
    * new ones before it rejects, so that the next open reads the whole log.
@@ -128,7 +141,7 @@ export class CheckpointKeeper {
   }
 
   private save(checkpoint: Checkpoint | null): void {
-    if (checkpoint === null || this.isForbidden) return;
+    if (checkpoint === null || this.isForbidden || this.isSuspended) return;
     const { fileSystem, directory } = this.location;
     this.uncoveredBytes = 0;
     this.coveredIndex = checkpoint.outline.lastIndex;

@@ -34,7 +34,7 @@ import { BlockCache } from './runs/block-cache';
 import type { KeyHash } from './runs/hash';
 import type { Found } from './runs/postings';
 import { MEMTABLE_POSTINGS } from './runs/runs';
-import { textHashOf } from './text-hash';
+import { storedHashOf } from './text-hash';
 
 /** The prefix of the keys for positions. No stream name contains this character. */
 const POSITION_PREFIX = '#';
@@ -458,7 +458,7 @@ export class StoreIndexes implements StreamLookups {
   }
 
   private addId({ id, index, bytes }: LogRecord): void {
-    if (id !== null) this.ids.add(id, { index, value: textHashOf(bytes) });
+    if (id !== null) this.ids.add(id, { index, value: storedHashOf(bytes) });
   }
 
   private addStream(record: LogRecord): void {

@@ -39,7 +39,7 @@ import type { BlockCache, RunBlock } from './runs/block-cache';
 import { applyMarks, markDamaged, readMarks } from './runs/damage-marks';
 import { hashKey, type KeyHash } from './runs/hash';
 import { type Found, POSTING_BYTES, type Postings, sorted } from './runs/postings';
-import { mergedPostings, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
+import { mergedPostings, overwriteRun, piecesOf, type RunPlan, writeRun } from './runs/run-writer';
 import { MEMTABLE_POSTINGS, MERGE_RUNS, openRuns } from './runs/runs';
 import { runName, SALT_LENGTH, type SortedRun } from './runs/sorted-run';
 import { StrayRuns } from './runs/strays';
@@ -135,6 +135,8 @@ export class KeyIndex {
    */
   private flushAt: number;
   private readonly strays: StrayRuns;
+  /** The runs whose names may still have the content that `replaceRuns` has replaced. */
+  private readonly unsaved = new WeakSet<SortedRun>();
 
   private constructor(
     private readonly options: KeyIndexOptions,
@@ -415,6 +417,35 @@ export class KeyIndex {
   }
 
   /**
+   * Replaces the runs that begin at or before the record `last`, one at a time, by runs of the same ranges.
+   * Resolves with false if the disk has no room for one, or the index is closing. Rejects with the system
+   * error, or with a `StorageError` for a damaged block.
+   * @param postingsFor resolves with the postings of a run's replacement, or with null if the run can stay
+   */
+  async replaceRuns(
+    last: number,
+    postingsFor: (run: SortedRun) => Promise<Postings | null>,
+    stableIndex: () => number,
+  ): Promise<boolean> {
+    let next = 1;
+    const replaceNext = async (): Promise<void> => {
+      if (this.strays.mayExist) await this.strays.remove();
+      const run = this.runs.find(({ visibleTo }) => visibleTo >= next);
+      next = (run?.visibleTo ?? last) + 1;
+      if (run === undefined) return;
+      const postings = (await postingsFor(run)) ?? (this.unsaved.has(run) ? mergedPostings([run]) : null);
+      if (postings !== null) await this.overwrite(run, postings, stableIndex);
+    };
+    try {
+      while (next <= last) await this.enqueue(replaceNext);
+      return true;
+    } catch (error) {
+      if (error !== POSTPONED) throw error;
+      return false;
+    }
+  }
+
+  /**
    * Closes the files. A run in which a read has found damage gets a mark (runs/damage-marks.ts) for the next
    * open.
    */
@@ -550,6 +581,23 @@ export class KeyIndex {
     for (const each of old) await this.discard(each);
   }
 
+  private async overwrite(old: SortedRun, postings: Postings, stableIndex: () => number): Promise<void> {
+    const { options, runs, unsaved } = this;
+    if (options.space?.spares(old.trailerOffset) === false) throw POSTPONED;
+    const { storeId, level, salt, count: postingsMax } = old.trailer;
+    const plan = { storeId, from: old.from, to: old.savedTo, level, salt, postingsMax };
+    let run = old;
+    // A merge into this level would use the same temporary name, so only lower ones may interrupt the write.
+    await overwriteRun(options, plan, this.withFlushes(postings, stableIndex, Math.max(level - 1, 0)), (written) => {
+      run = this.adopt(written);
+      run.visibleTo = old.visibleTo;
+      runs[runs.indexOf(old)] = run;
+      unsaved.add(run);
+      return this.retire(old);
+    });
+    unsaved.delete(run);
+  }
+
   private async write(plan: Omit<RunPlan, 'storeId'>, postings: Postings): Promise<SortedRun> {
     const { fileSystem, directory, storeId } = this.options;
     if (this.strays.mayExist) await this.strays.remove();
@@ -613,11 +661,15 @@ export class KeyIndex {
     }
   }
 
-  /** Closes and deletes a run, after the reads that may still use its file have ended. */
-  private async discard(run: SortedRun): Promise<void> {
+  /** Closes a run, after the reads that may still use its file have ended. */
+  private async retire(run: SortedRun): Promise<void> {
     await Promise.all(this.readings);
     await this.options.blocks?.settled();
     await run.close();
+  }
+
+  private async discard(run: SortedRun): Promise<void> {
+    await this.retire(run);
     try {
       await this.options.fileSystem.remove(join(this.options.directory, run.name));
     } catch (error) {

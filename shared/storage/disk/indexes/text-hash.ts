@@ -13,6 +13,8 @@
 
 import { crc32 } from 'node:zlib';
 import type { EntryContent } from '#protocol/entry';
+import { isBlank } from '#protocol/erasure';
+import { entryOf } from '#protocol/record';
 
 const LENGTH_FACTOR = 2 ** 32;
 const MESSAGE_KEY_BYTES = '"message":'.length;
@@ -25,7 +27,7 @@ const [MESSAGE, STREAM, TYPE, POSITION] = ['message', 'stream', 'type', 'positio
  * Returns the hash, an integer below 2⁴⁸, of an encoded entry (shared/protocol/record.ts). The message must
  * be the last field.
  */
-export function textHashOf(line: Uint8Array): number {
+function textHashOf(line: Uint8Array): number {
   let crc = 0;
   let at = 1;
   while (at < line.length) {
@@ -40,8 +42,23 @@ export function textHashOf(line: Uint8Array): number {
   return ((end - start) % 2 ** 16) * LENGTH_FACTOR + crc32(line.subarray(start, end), crc);
 }
 
+/** The value that replaces the hash of an entry that was, or may have been, erased. */
+export const UNKNOWN_TEXT = 0;
+
+/** Returns the value that the id index stores for an entry. A blank does not tell what its text was. */
+export function storedHashOf(line: Uint8Array): number {
+  const hash = textHashOf(line);
+  const mayBeEmpty = Math.floor(hash / LENGTH_FACTOR) === '""'.length;
+  return mayBeEmpty && isBlank(entryOf(line)) ? UNKNOWN_TEXT : hash;
+}
+
+/** Returns whether a stored hash is that of this content, or null if an erasure has removed the hash. */
+export function isTextOf(hash: number, content: EntryContent): boolean | null {
+  return hash === UNKNOWN_TEXT ? null : hash === messageHashOf(content);
+}
+
 /** Returns the hash that `textHashOf` gives for an entry with this content. */
-export function messageHashOf({ stream, type, position, message }: EntryContent): number {
+function messageHashOf({ stream, type, position, message }: EntryContent): number {
   return textHashOf(Buffer.from(JSON.stringify({ stream, type, position, message })));
 }
 

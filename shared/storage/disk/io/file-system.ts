@@ -330,10 +330,12 @@ export async function writeFileAs(
   fileSystem: FileSystem,
   { directory, temporary, name }: Readonly<Record<'directory' | 'temporary' | 'name', string>>,
   write: (file: OpenFile) => Promise<void>,
+  beforeRename?: () => Promise<void>,
 ): Promise<void> {
   const path = join(directory, temporary);
   try {
     await withFile(fileSystem.open(path, 'create'), (file) => write(file).then(() => file.sync()));
+    await beforeRename?.();
     await fileSystem.rename(path, join(directory, name));
   } catch (error) {
     await fileSystem.remove(path).catch(nullIfMissing);

@@ -4,7 +4,7 @@
  * The *appended view* (the outline, the tail cache and the indexes) changes within the call. The segments
  * follow later, through the writer's queue. Invariants 1 and 2 in store.ts state the details.
  */
-import type { LogRecord } from '#protocol/record';
+import { type LogRecord, restartsChecksum } from '#protocol/record';
 import { takeRecords } from '#storage/record-kind';
 import type { Checkpoint } from '../indexes/checkpoint';
 import type { FilterIndex } from '../indexes/filters/filter-index';
@@ -45,8 +45,18 @@ export class Appending {
     // This adds the records to the outline, and throws if one of them does not follow its predecessor.
     const kinds = takeRecords(this.parts.outline, records);
     this.parts.cache.add(records);
-    const indexed = this.backlog.add(records, kinds);
+    const indexing = this.backlog.add(records, kinds);
+    const indexed = records.some(restartsChecksum) ? this.raiseFormat(indexing) : indexing;
     return this.parts.writer.append(records, kinds, { indexed, mayUseReserve, onWritten });
+  }
+
+  /** Prepares the store for an erase record, and also waits for `indexing`. */
+  private raiseFormat(indexing: Promise<void> | null): Promise<void> {
+    const raising = this.changes.changeSmallFiles('the format could not be raised', (files) => files.allowErasures());
+    const done = raising.then(() => indexing ?? undefined);
+    // The writer does not wait for this if it refuses an earlier group.
+    done.catch(() => undefined);
+    return done;
   }
 
   async truncateAfter(index: number): Promise<void> {

@@ -56,6 +56,7 @@ export function groupTargetOf(parts: StoreParts & { readonly space: DiskSpace },
       }
       checkpoints.note(group.bytes.length);
     },
+    roll: () => space.spend(() => aroundUnreadable(parts, () => log.rollAfter(log.lastIndex))),
     async truncateAfter(index) {
       // The truncation scans the segment to find the end of the record at `index`. That scan cannot cross
       // damage, so `verify` first turns any damage into holes. If `verify` fails, `positionAfter` is called

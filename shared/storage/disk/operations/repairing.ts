@@ -33,6 +33,8 @@ interface RepairingParts extends StoreParts {
   readonly read: (from: number, limits: ReadLimits) => Promise<readonly LogRecord[]>;
   /** Saves the request that the next open set aside the records after `abandonment.keptIndex`. */
   readonly renew: (abandonment: Abandonment) => Promise<void>;
+  /** Returns whether the segments may still have entries that a committed erasure selects. */
+  readonly isErasing: () => boolean;
 }
 
 export class Repairing {
@@ -87,14 +89,18 @@ export class Repairing {
     const { openSegments, report } = this.parts;
     for (const segment of segments) {
       try {
-        await this.parts.dropping.exclusively(() =>
-          this.patchSegment(segment, 0, segment.headerFor(this.parts.files.storeId)),
-        );
+        await this.parts.dropping.exclusively(() => this.writeHeader(segment, segment.isDetached));
         report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
       } catch (error) {
         if (!isTransient(error)) throw error;
       }
     }
+  };
+
+  /** Overwrites the header of a segment. The caller must be inside `Dropping.exclusively`. */
+  readonly writeHeader = async (segment: Segment, isDetached: boolean): Promise<void> => {
+    await this.patchSegment(segment, 0, segment.headerFor(this.parts.files.storeId, isDetached));
+    segment.isDetached = isDetached;
   };
 
   /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */

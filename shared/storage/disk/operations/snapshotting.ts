@@ -11,6 +11,7 @@
  */
 import { type SnapshotPiece, type SnapshotProgress, TrimmedError } from '#storage/log-store';
 import { closedFault, storageFault } from '#storage/storage-fault';
+import type { LogBase } from '../format/base';
 import type { DiskSpace } from '../io/disk-space';
 import { ADOPTED } from '../repair/adopt-indexes';
 import { beginInstallation } from '../repair/salvage';
@@ -25,6 +26,8 @@ interface SnapshottingParts extends StoreParts {
   readonly dropping: Dropping;
   readonly space: DiskSpace;
   readonly checksumAt: (index: number) => Promise<number>;
+  /** Returns whether the base or the id index may still have data that a committed erasure selects. */
+  readonly isErasing: () => boolean;
 }
 
 export class Snapshotting {
@@ -35,6 +38,7 @@ export class Snapshotting {
 
   async readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     this.changes.checkOpen();
+    if (this.parts.isErasing()) return null;
     const reading = this.parts.snapshots.read(baseIndex, offset).catch((error: unknown) => {
       if (error instanceof TrimmedError) return null;
       throw this.changes.isClosing ? closedFault() : storageFault('the snapshot could not be read', error);
@@ -67,7 +71,7 @@ export class Snapshotting {
 
   /**
    * Makes the next open take the base and the indexes from the received snapshot. Resolves with false, and
-   * changes nothing, unless the snapshot ends in this store's committed log with the same running checksum.
+   * changes nothing, unless the snapshot ends in this store's committed log with the same history.
    */
   async installIndexes(): Promise<boolean> {
     this.changes.checkWritable();
@@ -77,8 +81,7 @@ export class Snapshotting {
       const index = base?.outline.lastIndex ?? -1;
       const endsInCommittedLog = index >= this.parts.log.base.index && index <= this.parts.files.hardState.commit;
       if (!endsInCommittedLog) return false;
-      const hasSameHistory = (await this.parts.checksumAt(index)) === base?.running;
-      if (!hasSameHistory) return false;
+      if (base === null || !(await this.hasHistoryOf(base))) return false;
       // The snapshot's last record becomes the base, and a base must be the end of a segment.
       await this.parts.dropping.split(index);
       // The next open looks for the snapshot under the file name `ADOPTED`.
@@ -86,5 +89,12 @@ export class Snapshotting {
       return true;
     };
     return this.changes.orFault(what, () => this.parts.dropping.exclusively(install));
+  }
+
+  private async hasHistoryOf({ running, outline: { lastIndex: index, epochs } }: LogBase): Promise<boolean> {
+    const { outline, checksumAt } = this.parts;
+    const { epoch = 0, reign = '' } = epochs.at(-1) ?? {};
+    // Checksums before an erase record are private to each node.
+    return index < outline.erasureAt() ? outline.has({ index, epoch, reign }) : (await checksumAt(index)) === running;
   }
 }

@@ -27,8 +27,8 @@ interface ReadParts extends StoreParts {
 /** Implements the read methods that `LogStore` documents. */
 export class StoreReads {
   /**
-   * A counter that rises whenever records are truncated, moved or dropped, or the holes change. A read that
-   * spans such a change starts again, because its result may be stale or its file may be gone.
+   * A counter that rises whenever records are truncated, moved, erased or dropped, or the holes change. A
+   * read that spans such a change starts again, because its result may be stale or its file may be gone.
    */
   private generation = 0;
   /** The record cache. It holds only records that were read in the current generation. */
@@ -156,15 +156,17 @@ export class StoreReads {
    * once.
    */
   private async retrying<T>(awaited: readonly number[] | null, read: () => T | Promise<T>): Promise<T> {
-    const { checkpoints, holes } = this.parts;
+    const { checkpoints, holes, log } = this.parts;
     const pastErrors: string[] = [];
     for (;;) {
       const { generation } = this;
       try {
         const reading = read();
         const found = reading instanceof Promise ? await reading : reading;
+        if (reading instanceof Promise && log.replacing !== null) await log.replacing;
         if (generation === this.generation) return found;
       } catch (error) {
+        if (log.replacing !== null) await log.replacing;
         if (generation !== this.generation) continue;
         if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
         const hasNoRetryLeft = pastErrors.filter((each) => each === String(error)).length === REREADS_MAX;

@@ -8,10 +8,12 @@
  * here, and then indexes the retained records from the log. `snapshot-indexes` is removed last, so after a
  * crash at any step the next open starts again.
  */
+import { join } from 'node:path';
 import { unlessDamaged } from '#storage/storage-fault';
 import { readBase } from '../format/base';
-import { CHECKPOINT, IDS, readManifest, STREAMS, type StoreLocation } from '../format/files';
-import { segmentName } from '../format/segment';
+import { CHECKPOINT, ERASED, IDS, readManifest, STREAMS, type StoreLocation } from '../format/files';
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from '../format/segment';
+import { readRange, withFile } from '../io/file-system';
 import { removeSmallFile } from '../io/small-file';
 import type { RepairReport } from '../segments/patch';
 import { locationOf, removeFolder } from '../set-aside/folder';
@@ -39,9 +41,25 @@ export async function finishAdoption(location: StoreLocation, report: RepairRepo
     const fitsStore = newBaseIndex >= ownBaseIndex && names.includes(segmentName(newBaseIndex + 1));
     if (!fitsStore) return;
     await removeSmallFile(fileSystem, { directory, name: CHECKPOINT });
+    // The other node may not have applied every erasure to its index yet.
+    if (names.includes(ERASED)) await removeSmallFile(fileSystem, { directory, name: ERASED });
     for (const name of [IDS, STREAMS]) await removeFolder(locationOf(location, name));
-    await beginWithSnapshot(location, manifest.storeId, await openSnapshot(snapshot));
+    const opened = await openSnapshot(snapshot);
+    const running = (await runningBefore(location, newBaseIndex + 1)) ?? opened.base.running;
+    await beginWithSnapshot(location, manifest.storeId, { ...opened, base: { ...opened.base, running } });
     report('store.repaired', { what: `the indexes of the records up to ${newBaseIndex}` });
   });
   await removeSmallFile(fileSystem, { directory, name: ADOPTED });
+}
+
+/**
+ * Reads the running CRC in a segment's header, or resolves with undefined if the header is damaged. Before an
+ * erase record, this store's CRC may differ from the snapshot's.
+ */
+async function runningBefore(
+  { fileSystem, directory }: StoreLocation,
+  firstIndex: number,
+): Promise<number | undefined> {
+  const opening = fileSystem.open(join(directory, segmentName(firstIndex)), 'read');
+  return decodeSegmentHeader(await withFile(opening, (file) => readRange(file, 0, SEGMENT_HEADER_BYTES)))?.running;
 }

@@ -9,6 +9,9 @@
  * A copy replaces the damaged bytes only after two checks. Its epochs and seqs must match the outline, and
  * its records must lead from the running checksum before the hole to the checksum after the hole.
  *
+ * A node that has applied an erasure supplies blanks, which no checksum of the originals matches. While this
+ * store's own erasure is pending, such a copy is kept as the hole's *substitute*, on the first check alone.
+ *
  * A copy may come from another node (`take`, driven by `#protocol/log/repair`) or from this node (`repair`).
  * This node has several sources:
  *
@@ -21,9 +24,10 @@
  */
 
 import { nullIfMissing } from '#process/system-error';
+import { isBlank } from '#protocol/erasure';
 import { rebuiltControls } from '#protocol/log/rebuilt-controls';
 import { wholeIndexAt } from '#protocol/log/units';
-import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
+import { decodeRecord, entryOf, type LogRecord, RecordError } from '#protocol/record';
 import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
 import { isTransient } from '#storage/storage-fault';
@@ -37,6 +41,9 @@ import type { TailCache } from '../segments/reading/tail-cache';
 import type { StoreParts } from '../store-parts';
 import type { Holes, OpenHole } from './holes';
 
+/** The most bytes of holes that have a substitute in memory. Further holes wait until those are written. */
+const SUBSTITUTE_BYTES_MAX = 256 * 2 ** 20;
+
 interface FillingParts extends StoreParts {
   readonly holes: Holes;
   readonly cache: TailCache;
@@ -48,6 +55,8 @@ interface FillingParts extends StoreParts {
   readonly rollAfter: (index: number) => Promise<void>;
   /** Makes the next open set aside the records after `keptIndex`, and then rejects with `damaged`. */
   readonly abandon: (abandonment: Abandonment) => Promise<void>;
+  /** Returns whether the segments may still have entries that a committed erasure selects. */
+  readonly isErasing: () => boolean;
 }
 
 export class Filling {
@@ -98,7 +107,21 @@ export class Filling {
     // A complete copy is not kept. If it fails verification or cannot be written, the next node's copy can
     // then start from the beginning of the hole.
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
-    await this.fill(hole, copy, holes.inSegment(hole.segment, after.index)[0]);
+    const isFilled = await this.fill(hole, copy, holes.inSegment(hole.segment, after.index)[0]);
+    const isComplete = copy.index === before.index && index + wanted.length === after.index;
+    if (!isFilled && isComplete) this.offerSubstitute(hole, copy.records);
+  }
+
+  /** Keeps a complete copy that has failed the checksum, if an erasure explains that. */
+  private offerSubstitute(hole: OpenHole, records: readonly LogRecord[]): void {
+    const { holes, indexes, outline, files, isErasing } = this.parts;
+    const isBeforeErasure = isErasing() && hole.after.index < outline.erasureAt(files.hardState.commit);
+    const hasBlank = records.some(({ control, bytes }) => control === null && isBlank(entryOf(bytes)));
+    const kept = holes.open.filter(({ substitute }) => substitute !== undefined);
+    const bytes = kept.reduce((sum, { before, after }) => sum + after.offset - before.offset, 0);
+    if (!isBeforeErasure || !hasBlank || bytes > SUBSTITUTE_BYTES_MAX) return;
+    hole.substitute = records;
+    indexes.fill(this.kinded(records));
   }
 
   /** Fills or narrows one hole from this node's own sources. */
@@ -112,7 +135,9 @@ export class Filling {
     const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, inFile.length);
     for (const path of setAside.originalsOf(segment.name)) {
       const bytes = await withFile(location.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
-      if (bytes !== null && ((await this.fillFrom(hole, bytes)) || (await this.narrow(hole, bytes, true)))) return;
+      if (bytes !== null && (await this.fillFrom(hole, bytes))) return;
+      // `narrow` does not check the CRC after the hole, so it would write the frames from before an erasure.
+      if (bytes !== null && !this.parts.isErasing() && (await this.narrow(hole, bytes, true))) return;
     }
     if (hole.joined === undefined) return;
     // The second of two joined holes has found no copy (see `fill`). They are separated again, so that the
@@ -194,8 +219,12 @@ export class Filling {
     const old = await holes.bytesOf(hole);
     const records = copy.records.concat(lacking === 0 ? [] : lastRecordOnDisk(hole, copy, old));
     const kinded = this.kinded(records);
-    const group = encodeGroup([kinded], copy.running);
-    if (group?.lastIndex !== after.index || group.running !== after.running) return false;
+    // Only the checksum tells whether an erasure has restarted the CRC at the beginning of the segment.
+    const group = (copy.index < segment.firstIndex ? [false, true] : [false])
+      .values()
+      .map((restarts) => encodeGroup([kinded], copy.running, restarts))
+      .find((each) => each?.lastIndex === after.index && each.running === after.running);
+    if (!group) return false;
     const start = { index: copy.index, running: copy.running, offset: after.offset - group.bytes.length };
     const coversWholeHole = copy.index === before.index;
     const hasWrongSize = coversWholeHole ? start.offset !== before.offset : start.offset <= before.offset;

@@ -43,6 +43,11 @@ export interface OpenHole extends DamagedRange {
   /** The records that have arrived from other nodes so far, and the point in the log that they follow. */
   copy: LogPoint & { readonly records: readonly LogRecord[] };
   /**
+   * A complete copy in which another node has erased entries, so that it cannot match this store's checksum.
+   * The pending erasure writes it, together with new checksums (../erasure/segment-copy.ts).
+   */
+  substitute?: readonly LogRecord[];
+  /**
    * The index at which the log is truncated if the hole is abandoned: the end of the last whole unit before
    * the hole. It is absent until the record before the hole has been read.
    */
@@ -89,11 +94,12 @@ export class Holes {
 
   /** The holes as the repair protocol sees them (`#protocol/log/repair`). */
   get all(): readonly Hole[] {
-    return this.open.map(({ before, after, copy, keptIndex = before.index }) => ({
+    return this.open.map(({ before, after, copy, keptIndex = before.index, substitute }) => ({
       keptIndex,
       next: copy.index + 1 + copy.records.length,
       last: after.index,
       isIndexed: this.parts.indexes.hasPostingsOf(before.index + 1, after.index),
+      ...(substitute !== undefined && { isCopied: true }),
     }));
   }
 

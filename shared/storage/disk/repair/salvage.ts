@@ -59,7 +59,7 @@ export interface Salvage {
 const SALVAGE = 'salvage.json';
 /** The files that make up a store; other files in the folder are left alone. */
 const STORE_FILE =
-  /^(?:(?:(?:store|promise|checkpoint|controls|base|base\.spare)\.json|begin|renew)(?:\.new)?|synced|ids|streams|[0-9]{16}\.log)$/;
+  /^(?:(?:(?:store|promise|checkpoint|controls|erased|base|base\.spare)\.json|begin|renew)(?:\.new)?|synced|ids|streams|[0-9]{16}\.log)$/;
 
 /** Reads salvage.json, and resolves with null if there is none. Rejects with a `StorageError` `damaged`. */
 export async function readSalvage({ fileSystem, directory }: StoreLocation): Promise<Salvage | null> {

@@ -132,6 +132,8 @@ export class Scrub {
     const { firstIndex, name } = segment;
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !(await log.isGone(segment)); attempt += 1) {
       const { generation } = segment;
+      // An erasure may change the header at any time.
+      const formerHeader = segment.headerFor(files.storeId);
       try {
         const header = await this.withFileByName(name, async (file) => {
           const isOwn = await log.withOwnFile(segment, async (own) => isSameFile(own, file));
@@ -139,7 +141,8 @@ export class Scrub {
           return readRange(file, 0, SEGMENT_HEADER_BYTES);
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
-        if (!header.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
+        const isHeaderIntact = header.equals(formerHeader) || header.equals(segment.headerFor(files.storeId));
+        if (!isHeaderIntact) await repairHeaders([segment]);
         // A new generation means that the segment was truncated or split during the verification, or has lost
         // its read points. Read points are the known frame offsets at which a read can start.
         if (segment.generation !== generation) continue;

@@ -86,6 +86,7 @@ async function matches(file: OpenFile, segment: Segment, expected: Expected): Pr
   if (size < end.offset || (readFrom === null && size > end.offset)) return false;
   const start = decodeSegmentHeader(await readRange(file, 0, SEGMENT_HEADER_BYTES));
   segment.lacksHeader = start === null;
+  segment.isDetached = start?.isDetached === true;
   if (start !== null && startFault(start, expected) !== null) return false;
   if (readFrom === null) return true;
   const { stop, index, running } = await scanFile(file, readFrom, end.offset, () => true);

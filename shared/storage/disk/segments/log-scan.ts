@@ -159,6 +159,7 @@ export class LogScan {
     const header = await readRange(file, 0, SEGMENT_HEADER_BYTES);
     const start = decodeSegmentHeader(header);
     segment.lacksHeader = start === null;
+    segment.isDetached = start?.isDetached === true;
     if (start === null) {
       // A crash during the creation of the last segment leaves a short or unwritten header. That is a torn
       // write, unless the segment should hold synced or committed records.
@@ -267,7 +268,12 @@ export class LogScan {
     const isNextHeaderValid = start?.firstIndex === index + 1;
     if (!isNextHeaderValid) return isMarkerAhead && synced.index === index ? synced : { index, offset: size };
     const isInPlace = readFrameHeader(bytes, SEGMENT_HEADER_BYTES, frame) && frame.index === index + 1;
-    return { index, offset: size, running: start.running, seq: isInPlace ? seqBefore(frame) : undefined };
+    return {
+      index,
+      offset: size,
+      running: start.isDetached ? undefined : start.running,
+      seq: isInPlace ? seqBefore(frame) : undefined,
+    };
   }
 
   /**

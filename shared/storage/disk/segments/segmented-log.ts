@@ -3,8 +3,8 @@
  * bytes, and knows nothing of the hard state, the write queue or ids. A *drop* deletes whole segments from
  * the start of the log.
  *
- * A single writer (writer.ts) calls `appendGroup`, `truncateAfter`, `split`, `rollAfter` and `rewrite`, one
- * at a time. Reads may come at any moment (reading/segment-reader.ts, reading/scattered-reader.ts).
+ * A single writer (writer.ts) calls `appendGroup`, `truncateAfter`, `split`, `rollAfter`, `rewrite` and
+ * `replace`, one at a time. Reads may come at any moment (reading/).
  *
  * A new segment is created only after the previous one is synced, so only the last segment can have a torn
  * tail. While groups are small, the last file is preallocated with zeros (the *zeros ahead*), because a sync
@@ -32,6 +32,7 @@ import {
   fullFault,
   isOutOfResources,
   storageFault,
+  throwChangeFault,
   unlessDamaged,
 } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
@@ -39,7 +40,7 @@ import type { EncodedGroup } from '../format/frame';
 import type { ScanPosition } from '../format/frame-scan';
 import { spacingFor } from '../format/read-points';
 import { Segment } from '../format/segment';
-import type { SyncMarker } from '../format/sync-marker';
+import type { SyncedUpTo, SyncMarker } from '../format/sync-marker';
 import { Unreadable } from '../io/bad-sectors';
 import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from '../io/file-system';
 import type { Gatherer } from '../io/gathering/gatherer';
@@ -50,7 +51,7 @@ import type { RecordSink } from './reading/record-sinks';
 import { type OnRecord, ScatteredReader, type Within } from './reading/scattered-reader';
 import { SegmentReader } from './reading/segment-reader';
 import { type Rewrite, rewriteFile } from './rewrite';
-import { type Piece, splitSegment } from './split';
+import { type Piece, splitSegment, TEMPORARY_SEGMENT } from './split';
 import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFrames } from './verifier';
 
 /**
@@ -89,6 +90,11 @@ export class SegmentedLog {
   private readonly verifierView: Omit<VerifiedLog, 'withSegment'>;
   /** The last record before the first segment. Its index is 0 if nothing was dropped. */
   base: LogPoint;
+  /**
+   * The rename of a `replace` that is under way, or null. A read that ends meanwhile may have used positions of
+   * the old file in the new one. The promise never rejects.
+   */
+  replacing: Promise<void> | null = null;
   /** The durations of the syncs in `appendGroup`, in seconds. */
   readonly syncs = new Distribution(DURATIONS_S);
 
@@ -292,6 +298,11 @@ export class SegmentedLog {
     return before === undefined ? this.base : { index: before.lastIndex, running: before.running };
   }
 
+  /** The minimum distance between the read points of a segment, in bytes. */
+  get pointSpacing(): number {
+    return spacingFor(this.bytes);
+  }
+
   /** Waits for any truncation or rewrite, and then returns whether the segment has left the log. */
   async isGone(segment: Segment): Promise<boolean> {
     await this.verifierView.waitForChangeToEnd();
@@ -328,6 +339,30 @@ export class SegmentedLog {
       .finally(() => this.files.release(lease));
     await this.changing;
     if (segment === this.segments.at(-1)) await this.closeActive();
+  }
+
+  /**
+   * Replaces a segment by `copy`, which has the same records apart from their content, and lies synced in the
+   * file `TEMPORARY_SEGMENT`. The next segment must have a detached header. Rejects with a `StorageError`;
+   * after `full` the log is unchanged.
+   * @param onReplaced called when reads begin to use the copy
+   */
+  async replace(segment: Segment, copy: Segment, onReplaced: () => void): Promise<void> {
+    const { fileSystem, directory } = this.options;
+    const what = `${segment.name} could not be replaced`;
+    await withFile(openDirectory(fileSystem, directory, what), async (folder) => {
+      // Windows cannot replace an open file. Elsewhere, closing it later would free it on the event loop.
+      await this.files.forget(segment);
+      this.changing = fileSystem.rename(join(directory, TEMPORARY_SEGMENT), this.files.pathOf(segment)).then(() => {
+        const at = this.segments.indexOf(segment);
+        this.segments[at] = copy;
+        this.segments[at + 1]?.follow(copy.running);
+        onReplaced();
+      }, throwChangeFault(what));
+      this.replacing = this.changing.catch(() => undefined).finally(() => (this.replacing = null));
+      await this.changing;
+      await this.fatalIfFails(what, () => folder.sync());
+    });
   }
 
   private async closeActive(): Promise<void> {
@@ -461,7 +496,7 @@ export class SegmentedLog {
 
   /** Adjusts the distance between read points to the size of the log, which limits their memory. */
   private spacePoints(): void {
-    const spacing = spacingFor(this.bytes);
+    const spacing = this.pointSpacing;
     for (const segment of this.segments) segment.setSpacing(spacing);
   }
 
@@ -513,9 +548,13 @@ export class SegmentedLog {
    */
   advanceMarker(): void {
     const segment = this.segments.at(-1);
-    if (segment === undefined) return;
-    const { lastIndex: index, firstIndex, end: offset, running } = segment;
-    this.options.marker.advance({ index, segment: firstIndex, offset, running });
+    if (segment !== undefined) this.options.marker.advance(syncedEndOf(segment));
+  }
+
+  /** Moves the marker to the end of the log durably, so that the file keeps no earlier position or CRC. */
+  async syncMarker(): Promise<void> {
+    const segment = this.segments.at(-1);
+    if (segment !== undefined) await this.options.marker.lower(syncedEndOf(segment));
   }
 
   private async removeAfter(kept: Segment, folder: OpenDirectory): Promise<void> {
@@ -570,6 +609,10 @@ export class SegmentedLog {
       throw fatalFault(what, cause);
     }
   }
+}
+
+function syncedEndOf({ lastIndex: index, firstIndex: segment, end: offset, running }: Segment): SyncedUpTo {
+  return { index, segment, offset, running };
 }
 
 function rangeOf({ lastIndex }: Segment, from: number, { to, maxBytes, maxRecords, allocate }: ReadLimits) {

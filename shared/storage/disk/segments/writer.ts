@@ -6,12 +6,14 @@
  * and other changes to segments wait in the same queue, so they run after the appends that were made before
  * them.
  *
+ * An erase record begins a segment, so the records before it and those from it on are written separately.
+ *
  * When the disk is full, the group is rejected. So is every append queued after it, because those records
  * would no longer follow the end of the log. Other queued work stays, and `onRefused` reports where the log
  * ends. After a fatal fault, the writer rejects all work permanently.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { LogRecord } from '#protocol/record';
+import { type LogRecord, restartsChecksum } from '#protocol/record';
 import type { StorageError } from '#storage/log-store';
 import { changeFault, fatalFault, isTransient } from '#storage/storage-fault';
 import { type EncodedGroup, encodeGroup, FrameKind, type KindedRecords } from '../format/frame';
@@ -35,6 +37,8 @@ export interface GroupTarget {
    */
   appendGroup(group: EncodedGroup, isControl: boolean, onWritten: () => void): Promise<void>;
   truncateAfter(index: number): Promise<void>;
+  /** Makes the next group begin a segment. */
+  roll(): Promise<void>;
 }
 
 interface Waiter {
@@ -89,6 +93,8 @@ export class GroupWriter {
   failure: StorageError | null = null;
   private queue: Task[] = [];
   private writing: Promise<void> | null = null;
+  /** The end of the log before the appends that are being written, or infinity if there are none. */
+  private beforeGroup = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly target: GroupTarget,
@@ -99,7 +105,7 @@ export class GroupWriter {
   get stableIndex(): number {
     return this.queue.reduce(
       (least, task) => ('after' in task ? Math.min(least, task.after) : least),
-      this.target.lastIndex,
+      Math.min(this.target.lastIndex, this.beforeGroup),
     );
   }
 
@@ -176,24 +182,45 @@ export class GroupWriter {
   }
 
   private async commit(group: Append[]): Promise<void> {
+    const before = this.target.lastIndex;
+    const mayUseReserve = group.every((append) => append.mayUseReserve);
+    const onWritten = (): void => {
+      for (const append of group) append.onWritten?.();
+    };
+    this.beforeGroup = before;
     try {
       for (const { indexed } of group) if (indexed !== null) await indexed;
-      const encoded = encodeGroup(group, this.target.running);
-      const mayUseReserve = group.every((append) => append.mayUseReserve);
-      // A group with only control records, such as a trim, must be written even on a full disk. It therefore
-      // skips `takeSpace`.
-      const isControl = !group.some(hasEntry);
-      if (encoded !== null && !isControl) this.target.takeSpace(encoded.bytes.length, mayUseReserve);
-      const onWritten = (): void => {
-        for (const append of group) append.onWritten?.();
-      };
-      if (encoded !== null) await this.target.appendGroup(encoded, isControl, onWritten);
+      const pieces = splitAtErasures(group);
+      for (const piece of pieces)
+        await this.write(piece, mayUseReserve, piece === pieces.at(-1) ? onWritten : () => undefined);
     } catch (cause) {
-      this.refuse(group, cause);
+      if (isTransient(cause) && this.target.lastIndex > before) await this.undoTo(before);
+      this.refuse(group, this.failure ?? cause);
       return;
+    } finally {
+      this.beforeGroup = Number.POSITIVE_INFINITY;
     }
     this.events.onDurable();
     for (const { resolve } of group) resolve();
+  }
+
+  private async write(piece: readonly KindedRecords[], mayUseReserve: boolean, onWritten: () => void): Promise<void> {
+    const encoded = encodeGroup(piece, this.target.running);
+    if (encoded === null) return;
+    // A group with only control records, such as a trim, must be written even on a full disk. It therefore
+    // skips `takeSpace`.
+    const isControl = !piece.some(hasEntry);
+    if (!isControl) this.target.takeSpace(encoded.bytes.length, mayUseReserve);
+    const first = piece[0]?.records[0];
+    if (first !== undefined && restartsChecksum(first)) await this.target.roll();
+    await this.target.appendGroup(encoded, isControl, onWritten);
+  }
+
+  /** Removes the pieces that were written before one was refused, because an append is all or nothing. */
+  private async undoTo(index: number): Promise<void> {
+    const task = { after: index, resolve: () => undefined, reject: () => undefined };
+    this.queue.unshift(task);
+    while (this.queue[0] === task) await this.truncate(task);
   }
 
   /**
@@ -237,6 +264,17 @@ export class GroupWriter {
     this.events.onRefused(this.stableIndex);
     for (const { reject } of refused) reject(fault);
   }
+}
+
+/** Divides appends into pieces in which only the first record can be an erase record. */
+function splitAtErasures(appends: readonly KindedRecords[]): (readonly KindedRecords[])[] {
+  if (!appends.some(({ records }) => records.some(restartsChecksum))) return [appends];
+  const records = appends.flatMap((append) => append.records);
+  const kinds = appends.flatMap((append) => append.kinds);
+  const starts = records.flatMap((record, at) => (at === 0 || restartsChecksum(record) ? at : []));
+  return starts.map((start, at) => [
+    { records: records.slice(start, starts[at + 1]), kinds: kinds.slice(start, starts[at + 1]) },
+  ]);
 }
 
 function hasEntry({ kinds }: KindedRecords): boolean {

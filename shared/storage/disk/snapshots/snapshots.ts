@@ -76,6 +76,16 @@ export class Snapshots {
     }
   }
 
+  /** Whether a file holds a part of another node's snapshot. */
+  get hasIncoming(): boolean {
+    return this.file !== null;
+  }
+
+  /** Forgets the outgoing snapshots, because an erasure has changed their content. */
+  forgetOutgoing(): void {
+    this.outgoing.clear();
+  }
+
   /** Resolves with the base of the received snapshot, or with null unless that snapshot is complete. */
   async takenBase(): Promise<LogBase | null> {
     if (this.file?.isWhole !== true) return null;

@@ -4,10 +4,11 @@
  * The index is derived from the log, off the path of appends (keep-indexing.ts). It consists of *parts*
  * (part.ts), each for a range of seqs, and readers scan whatever no part covers. So every trouble has the same
  * remedy: the part is *discarded*, and built again later. That applies to a damaged part, to one whose entries
- * were truncated or purged, and to one whose disk space is needed.
+ * were truncated, purged or erased, and to one whose disk space is needed.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { DiskSpace } from '#storage/disk/io/disk-space';
+import type { Pause } from '#storage/disk/io/pacing';
 import type { FilterIndexStatus, FilterLookup, Proposal, Search, SeqRange } from '#storage/filter-lookup';
 import type { LogStore } from '#storage/log-store';
 import { isOutOfDescriptors, isOutOfSpace, storageFault } from '#storage/storage-fault';
@@ -39,9 +40,6 @@ const ROOM_BYTES = 64 * 2 ** 20;
  */
 const HOLD_MS = 5 * 60_000;
 
-/** Lets other work run. The index calls it after every few milliseconds of its own work. */
-export type Pause = () => Promise<void>;
-
 export interface FilterIndexParts {
   readonly store: Pick<LogStore, 'storeId' | 'hardState' | 'baseIndex' | 'damage' | 'readEntries'>;
   readonly outline: OutlineView;
@@ -67,8 +65,10 @@ export class FilterIndex implements FilterLookup {
   private purgedSeq = 0;
   /** The files are known to have no entry up to this seq. */
   private cleanSeq = 0;
+  /** An erasure is changing entries up to this seq, so no part is built for them. */
+  private withheldSeq = 0;
   private heldUntilMs = 0;
-  /** Rises with each truncation and purge, and so ends the work that is under way. */
+  /** Rises with each truncation, purge and erasure, and so ends the work that is under way. */
   private generation = 0;
   /** Whether there may be a file that belongs to no part. */
   private hasStrayFiles = false;
@@ -160,6 +160,22 @@ export class FilterIndex implements FilterLookup {
     this.cleanSeq = Math.max(this.cleanSeq, seq);
   }
 
+  /**
+   * Durably removes the parts that cover any of these seqs, whose entries are about to change. Until `resume`,
+   * only later entries are indexed. Rejects with the system error.
+   */
+  async withdraw({ first, last }: Pick<PartFacts, 'first' | 'last'>): Promise<void> {
+    this.generation += 1;
+    this.withheldSeq = Math.max(this.withheldSeq, last);
+    this.discard(({ facts }) => facts.first <= last && facts.last >= first);
+    this.log.files?.clearCache();
+    await this.changeFiles((files) => files.keepOnly(this.parts, true));
+  }
+
+  resume(): void {
+    this.withheldSeq = 0;
+  }
+
   /** Resolves when no file is being changed any more. */
   async close(): Promise<void> {
     this.generation += 1;
@@ -193,7 +209,7 @@ export class FilterIndex implements FilterLookup {
       await this.merge(due, pause);
       return true;
     }
-    const [gap] = this.gaps(this.log.store.damage.holes);
+    const [gap] = this.gaps(this.log.store.damage.holes, this.withheldSeq);
     if (gap === undefined) return false;
     const last = await this.build(gap, pause);
     return last < gap.last || this.parts.at(-1)?.facts.last !== last || dueForMerge(this.parts, load).length > 0;
@@ -210,8 +226,8 @@ export class FilterIndex implements FilterLookup {
     return Math.max(outline.firstSeqAt(store.hardState.commit), this.droppedSeq + 1, this.purgedSeq + 1);
   }
 
-  /** Returns the ranges of seqs that neither a part nor one of these holes covers, in ascending order. */
-  private gaps(holes: LogStore['damage']['holes']): Pick<PartFacts, 'first' | 'last'>[] {
+  /** Returns the ranges of seqs above `after` that neither a part nor one of these holes covers, ascending. */
+  private gaps(holes: LogStore['damage']['holes'], after = 0): Pick<PartFacts, 'first' | 'last'>[] {
     const { outline } = this.log;
     const covered = [
       ...this.parts.map(({ facts }) => facts),
@@ -219,7 +235,7 @@ export class FilterIndex implements FilterLookup {
       { first: this.lastSeq + 1, last: Number.POSITIVE_INFINITY },
     ];
     const gaps = [];
-    let next = this.firstSeq;
+    let next = Math.max(this.firstSeq, after + 1);
     for (const { first, last } of covered.sort((a, b) => a.first - b.first)) {
       if (first > next) gaps.push({ first: next, last: first - 1 });
       next = Math.max(next, last + 1);

@@ -36,6 +36,10 @@ export function readFound(postings: Buffer, at: number): Found {
   return { index: indexAt(postings, at), value: readUInt48(postings, at + VALUE_AT) };
 }
 
+export function setValueAt(postings: Buffer, at: number, value: number): void {
+  writeUInt48(postings, at + VALUE_AT, value);
+}
+
 export function indexAt(postings: Buffer, at: number): number {
   return readUInt48(postings, at + INDEX_AT);
 }

@@ -10,6 +10,7 @@
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import type { StoreLocation } from '#storage/disk/format/files';
 import { type FileSystem, type OpenFile, writeFileAs } from '#storage/disk/io/file-system';
 import { BloomFilter, filterBytesFor } from './filter';
 import { copyPosting, highAt, indexAt, lowAt, POSTING_BYTES, type Postings } from './postings';
@@ -54,11 +55,36 @@ export async function writeRun(
   plan: RunPlan,
   postings: Postings,
 ): Promise<SortedRun> {
-  const temporary = plan.level === 0 ? 'new.run' : `new-${plan.level}.run`;
   const name = runName(plan);
+  const temporary = temporaryNameOf(plan);
   await writeFileAs(fileSystem, { directory, temporary, name }, (file) => writeContent(file, plan, postings));
-  const run = await SortedRun.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
-  if (run === null) throw new Error(`${name} failed verification after writing`);
+  return openWritten(fileSystem, join(directory, name), plan);
+}
+
+/**
+ * Like `writeRun`, but the new file takes the name of an existing run. Windows cannot replace an open file, so
+ * `takeOver` gets the new run before the rename, and has to close the old one. If the call rejects after that,
+ * the new run stays readable, but the name may still have the old content.
+ */
+export async function overwriteRun(
+  { fileSystem, directory }: StoreLocation,
+  plan: RunPlan,
+  postings: Postings,
+  takeOver: (run: SortedRun) => Promise<void>,
+): Promise<void> {
+  const temporary = temporaryNameOf(plan);
+  const write = (file: OpenFile): Promise<void> => writeContent(file, plan, postings);
+  const beforeRename = (): Promise<void> => openWritten(fileSystem, join(directory, temporary), plan).then(takeOver);
+  await writeFileAs(fileSystem, { directory, temporary, name: runName(plan) }, write, beforeRename);
+}
+
+function temporaryNameOf({ level }: RunPlan): string {
+  return level === 0 ? 'new.run' : `new-${level}.run`;
+}
+
+async function openWritten(fileSystem: FileSystem, path: string, plan: RunPlan): Promise<SortedRun> {
+  const run = await SortedRun.open(await fileSystem.open(path, 'read'), runName(plan), plan.storeId);
+  if (run === null) throw new Error(`${runName(plan)} failed verification after writing`);
   return run;
 }
 

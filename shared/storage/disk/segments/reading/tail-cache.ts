@@ -49,12 +49,13 @@ export class TailCache {
   /**
    * Evicts the oldest records, but none after `stableIndex`. A record stays if the cache would fall below its
    * size limit without it. Otherwise a large entry would be evicted before its receipt is built.
+   * @param bytesMax replaces the size limit
    */
-  evict(stableIndex: number): void {
+  evict(stableIndex: number, bytesMax = this.bytesMax): void {
     let first = this.firstIndex;
-    while (this.bytes > this.bytesMax && first <= stableIndex) {
+    while (this.bytes > bytesMax && first <= stableIndex) {
       const rest = this.bytes - costOf(this.records[this.dropped] as LogRecord);
-      if (rest < this.bytesMax) break;
+      if (rest < bytesMax) break;
       this.bytes = rest;
       // The slot is cleared at once, instead of by the compaction below. V8 may keep the replaced array until
       // a full garbage collection, and that array would keep the record alive.

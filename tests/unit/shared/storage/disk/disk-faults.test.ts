@@ -115,6 +115,7 @@ describe('a disk without free space', () => {
     for (let at = 0; at < 40; at += 1) {
       fileSystem.space = at % 3 === 0 ? Number.POSITIVE_INFINITY : 1_000;
       await store.append([source.entry({ id: `id-${at}` })]);
+      await store.settled();
     }
     expect(store.seqOfId('id-0')).toBe(1);
     expect(store.seqOfId('id-39')).toBe(40);

@@ -19,6 +19,7 @@ export interface SmallSizes {
   readonly memtableSize?: number;
   readonly pieceBytes?: number;
   readonly splitBytes?: number;
+  readonly windowRecords?: number;
   readonly space?: DiskSpace;
   readonly onRepair?: DiskOptions['onRepair'];
 }
