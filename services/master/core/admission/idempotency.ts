@@ -117,7 +117,7 @@ type KnownEntry = Pick<Entry, 'seq' | 'id'>;
 interface UnparsedEntry extends KnownEntry {
   /** Whether the entry matches the request, or null if it was trimmed and no hash was kept. */
   readonly isSame: boolean | null;
-  /** The entry was trimmed, or `rlog restore --erase` has replaced its message. */
+  /** The entry was trimmed, or an erasure has replaced its message. */
   readonly isRemoved: boolean;
   /** The entry was erased, so its message cannot be compared, but its stream and type match the request. */
   readonly mayBeSame?: boolean;
@@ -186,9 +186,11 @@ function locationOf(id: string, content: EntryContent, ids: KnownIds): IdLocatio
   if (seq === 'unreadable') return { at: 'unreadable' };
   if (seq !== null && seq < ids.firstSeq) {
     const isSame = ids.hadText(id, content);
-    return isSame === 'unreadable'
-      ? { at: 'unreadable' }
-      : { at: 'trimmed', entry: { seq, id, isSame, isRemoved: true } };
+    if (isSame === 'unreadable') return { at: 'unreadable' };
+    // A generated id never has a hash. Any other id has lost its hash to an erasure, and conflicts like the id
+    // of a blank. Otherwise a new message with that id would be acknowledged without being stored.
+    const isGenerated = parseGeneratedId(id)?.seq === seq;
+    return { at: 'trimmed', entry: { seq, id, isSame: isSame ?? (isGenerated ? null : false), isRemoved: true } };
   }
   const index = seq === null ? null : ids.indexOf(seq);
   if (index !== null) return { at: 'stored', index };
