@@ -53,6 +53,14 @@ function truncationOf(node: string, outline: OutlineView, keptIndex: number): Re
   ];
   if (first > outline.firstSeqAt(keptIndex)) undone.push(`the trim before entry ${first}`);
   if (purge > outline.purgeAt(keptIndex)) undone.push(`the purge before entry ${purge}`);
+  const erasures = outline.erasuresBetween(keptIndex, lastIndex);
+  const [oldest] = erasures;
+  if (oldest !== undefined) {
+    const which = erasures.length === 1 ? 'the erasure' : `the ${erasures.length} erasures`;
+    undone.push(
+      `${which} after entry ${outline.seqAt(oldest)} (run rlog erase again, and rebuild any member that then differs)`,
+    );
+  }
   return { canRun: true, undone };
 }
 

@@ -19,6 +19,10 @@ function holeBetween(before: readonly Control[], after: readonly Control[]): Unr
 test.each<[string, Control]>([
   ['the trim before entry 2', { control: 'trim', first: 2 }],
   ['the trim before entry 4, the purge before entry 3', { control: 'trim', first: 4, purge: 3 }],
+  [
+    'the erasure after entry 3 (run rlog erase again, and rebuild any member that then differs)',
+    { control: 'erase', upTo: 1 },
+  ],
   ['the addition of member c', { ...CONFIGURATION, members: ['b', 'c'] }],
   ['the removal of member b', { ...CONFIGURATION, members: [], removed: ['b'] }],
 ])('a plan names %s only if it truncates that record', (words, control) => {
