@@ -18,7 +18,14 @@ export function secondariesThat(change: (step: Step, parts: SecondaryParts) => S
     secondary: (settings, start) => {
       const parts = secondaryParts(settings, start);
       const machine = new SecondaryMachine(parts);
-      return { view: machine.view, hasSpace: true, step: change((now, event) => machine.step(now, event), parts) };
+      return {
+        view: machine.view,
+        hasSpace: true,
+        set erasure(erasure: SecondaryMachine['erasure']) {
+          machine.erasure = erasure;
+        },
+        step: change((now, event) => machine.step(now, event), parts),
+      };
     },
   };
 }

@@ -38,6 +38,7 @@ import { isSame } from './model/records';
 import type { SimProcess } from './model/sim-process';
 import { CONSUMER, StreamClients } from './model/stream-clients';
 import { type Cores, REAL_CORES, World } from './model/world';
+import { Eraser } from './nemesis/eraser';
 import { Nemesis } from './nemesis/nemesis';
 import {
   describeProfile,
@@ -140,6 +141,7 @@ export class Simulation {
   private readonly streamClients: StreamClients;
   private readonly nemesis: Nemesis;
   private readonly trimmer: Trimmer;
+  private readonly eraser: Eraser;
   private hasFilledDisks = false;
   /**
    * The decoded entries, keyed by their bytes. They are cached because every disk stores the same records.
@@ -214,6 +216,7 @@ export class Simulation {
     });
     this.streamClients = new StreamClients(world, this.clients, random.split('stream clients'));
     this.trimmer = new Trimmer(world, random.split('trims'), this.profile.hasStreams);
+    this.eraser = new Eraser(world, random.split('erasures'), (master) => this.checker.checkErased(master));
     if (this.profile.hasOldLog) this.beginWithOldLog(random.split('old log'));
     this.playback = new Playback(world.timeline, this.script());
   }
@@ -296,6 +299,7 @@ export class Simulation {
     clients.start();
     readers.start();
     this.trimmer.start();
+    if (profile.hasErasures === true) this.eraser.start();
     if (profile.hasStreams) this.streamClients.start();
     follow(profile.schedule, nemesis);
     if (profile.wild !== null && profile.schedule !== 'random') nemesis.startRandom(2 * profile.calmMs);
@@ -308,6 +312,7 @@ export class Simulation {
     clients.stop();
     this.streamClients.stop();
     this.trimmer.stop();
+    this.eraser.isActive = false;
     if (ledger.isGuaranteed) {
       yield* this.converge();
       if (profile.isPromotable && profile.hosts > 1) yield* this.loseHost();
@@ -362,7 +367,14 @@ export class Simulation {
       yield* this.until('R1: every damaged record is repaired', () =>
         [this.leadingMaster()?.node, ...this.members].every(isRepaired),
       );
+    yield* this.finishErasures();
     if (this.profile.isPromotable) yield* this.checkNoElection();
+  }
+
+  private *finishErasures(): Course {
+    if (this.profile.hasErasures !== true) return;
+    const isFinished = (): boolean => this.leadingMaster()?.machine.view.erasureProgress.unfinished.length === 0;
+    yield* this.until('L7: every erasure finishes', () => isFinished() && this.isConverged());
   }
 
   private *loseHost(): Course {
@@ -383,7 +395,10 @@ export class Simulation {
     if (master === null || !random.chance(FULL_DISKS_SHARE)) return;
     this.hasFilledDisks = true;
     const kill = (node: string): void => nemesis.kill(node);
+    this.eraser.isActive = true;
     yield* new FullDisks({ world, clients, trimmer, random, kill }).check(master);
+    this.eraser.isActive = false;
+    yield* this.finishErasures();
     yield* this.until('L1: the logs become equal after the disks have room', () => this.isConverged());
     yield* this.until('L2: every client is answered after the disks have room', () => clients.open.size === 0);
   }
@@ -519,7 +534,8 @@ export class Simulation {
     this.readers.stop();
     this.readers.judge(master);
     const entries: Entry[] = [];
-    for (const { control, bytes } of log) if (control === null) entries.push(this.entries.get(bytes) ?? entryOf(bytes));
+    for (const { control, bytes } of log.map((record) => this.checker.erasures.originalOf(record)))
+      if (control === null) entries.push(this.entries.get(bytes) ?? entryOf(bytes));
     this.history.judge(entries);
     const fault = consumptionFault(entries, CONSUMER);
     if (fault !== null) throw new Violation('C1', fault);

@@ -51,6 +51,7 @@ const PROGRAM = defineProgram({
     ),
     '--slow': flag('each run on disks that converges ends with slow disks and links'),
     '--stragglers': flag('in each run the broker delivers messages of every type late or twice'),
+    '--erasures': flag('in each run an operator erases entries'),
     '--twice': flag('run each seed again and compare the traces'),
     '--trace': flag('print every step of a run that fails'),
   },
@@ -79,6 +80,7 @@ function main(values: Values): number {
       ...(values['--timers'] === null ? {} : { timers: values['--timers'] }),
       ...(values['--slow'] ? { slow: true } : {}),
       ...(values['--stragglers'] ? { stragglers: true } : {}),
+      ...(values['--erasures'] ? { erasures: true } : {}),
     };
     const result = simulate(options);
     tally.add(result);
@@ -95,14 +97,14 @@ function main(values: Values): number {
 }
 
 /** The commands that show this run again, with the wishes that it was drawn with. */
-function howToSee({ seed, schedule, wild, promotable, slow, timers, stragglers }: SimulationOptions): string {
+function howToSee({ seed, schedule, wild, promotable, slow, timers, stragglers, erasures }: SimulationOptions): string {
   const wishes = [
     `--seed ${seed}`,
     ...(schedule === undefined ? [] : [`--schedule "${schedule}"`]),
     ...(wild === undefined ? [] : [wild ? '--wild' : '--tame']),
     ...(promotable === undefined ? [] : ['--promotable']),
   ].join(' ');
-  const more = `${slow ? ' --slow' : ''}${timers ? ` --timers ${timers}` : ''}${stragglers ? ' --stragglers' : ''}`;
+  const more = `${slow ? ' --slow' : ''}${timers ? ` --timers ${timers}` : ''}${stragglers ? ' --stragglers' : ''}${erasures ? ' --erasures' : ''}`;
   const replay = `replay: npm run sim -- ${wishes}${more} --runs 1 --trace`;
   // The lab draws no such runs.
   return more !== '' ? replay : `${replay}\nwatch:  npm run lab -- ${wishes}`;

@@ -20,6 +20,14 @@ test('30 seeds of promotable nodes keep every guarantee on slow disks and links'
   expect(failureOf('--seed', FIRST_SEED, '--runs', 30, '--promotable', '--slow')).toBeNull();
 });
 
+test.each([
+  ['any schedule', []],
+  ['damaged records', ['--schedule', 'bit rot']],
+  ...beyondCiSample<[string, string[]]>(['forces', ['--wild']], ['late messages', ['--stragglers']]),
+])('15 seeds with erasures and %s keep every guarantee', (_, wishes) => {
+  expect(failureOf('--seed', FIRST_SEED, '--runs', 15, '--erasures', ...wishes)).toBeNull();
+});
+
 test.each(['fast', 'mixed'])('20 seeds of promotable nodes keep every guarantee with %s timers', (timers) => {
   expect(failureOf('--seed', FIRST_SEED, '--runs', 20, '--promotable', '--timers', timers)).toBeNull();
 });

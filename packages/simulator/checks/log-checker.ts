@@ -21,6 +21,7 @@
  *   is committed in the log that it follows, or that it has saved as committed.
  * - S8: No disk truncates for the master of another log, or mixes the records of two logs. A node shows every
  *   record that its disk holds.
+ * - E1, E2: Only selected entries are erased, and none is left after a finished erasure (erasure-book.ts).
  * - F1: A leadership opens only once the format record is committed.
  * - S10: A group that is published before it is durable misleads no node and no reader (unsynced.ts).
  * - S11: No member gives up its store id unless a disk was rolled back.
@@ -33,7 +34,7 @@
  * `ledger.hasNoRollback` is false, which means that a disk was rolled back and has forgotten its votes and
  * acks.
  */
-import type { AppendAnswer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
+import type { AppendAnswer, EraseLog, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { HardState } from '#protocol/hard-state';
 import { type Identity, isPrefixOf } from '#protocol/identity';
@@ -42,10 +43,12 @@ import type { LogRecord } from '#protocol/record';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { SecondaryView } from '#secondary/core/view';
 import type { DiskModel } from '../model/disk';
+import type { MasterProcess } from '../model/master-process';
 import { isInsideUnit, isSame, lineOf, positionOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import type { Watcher } from '../model/world';
 import { CommitBook } from './commit-book';
+import { ErasureBook } from './erasure-book';
 import type { GuaranteeLedger } from './guarantee-ledger';
 import { TrimBook } from './trim-book';
 import { checkBoundary, checkNewRecord } from './units';
@@ -104,6 +107,7 @@ export class LogChecker implements Watcher {
   leaderships = 0;
   readonly committed = new CommitBook();
   readonly trims = new TrimBook();
+  readonly erasures = new ErasureBook();
   private readonly neverSynced = new NeverSynced();
   /**
    * The highest trim point that each disk has saved in its hard state. The master announces this point, so a
@@ -198,6 +202,7 @@ export class LogChecker implements Watcher {
     this.neverSynced.recordStored(disk, record);
     const before = disk.durableRecords[record.index - 2];
     this.checkPosition(disk, record, before);
+    this.erasures.checkStored(disk, record);
     const tracked = this.trackedOf(disk);
     const { outline, holder } = tracked;
     const prevReign = outline.lastReign;
@@ -227,6 +232,23 @@ export class LogChecker implements Watcher {
         'S1',
         `${disk.node} has ${lineOf(record)} at ${positionOf(record)}, another has ${lineOf(known.record)}`,
       );
+  }
+
+  rewriting(disk: DiskModel, record: LogRecord): void {
+    this.erasures.checkRewrite(disk, record);
+  }
+
+  /**
+   * Checks the nodes on which a leader calls its erasures finished (E2). The leader cannot vouch for a store
+   * that has replaced the one that it has heard.
+   */
+  checkErased({ disk, machine }: MasterProcess): void {
+    const { erasureProgress: progress, members } = machine.view;
+    if (progress.index === 0 || !this.ledger.hasNoRollback) return;
+    const stores = this.reportedStores.get(machine);
+    const isVouchedFor = ({ node, store }: DiskModel): boolean =>
+      members.includes(node) && (stores?.get(node)?.timely ?? store) === store;
+    this.erasures.checkFinished(disk, progress, [...this.processes.keys()].filter(isVouchedFor));
   }
 
   /** Checks that a disk drops the records up to `index` only after a committed trim (S2). */
@@ -265,6 +287,7 @@ export class LogChecker implements Watcher {
     if (machine instanceof MasterMachine && event.type === 'wire')
       this.recordStore(machine, (event as Extract<MasterEvent, { type: 'wire' }>).message);
     if (event.type === 'trim') this.trims.record(event as TrimLog, process.shown, effects as readonly MasterEffect[]);
+    if (event.type === 'erase') this.erasures.recordRequest((event as EraseLog).control, process.shown.commit);
     if ('message' in event) this.checkTruncation(process, event.message as WireMessage, effects);
     const durable = process.shown.durableIndex;
     if (durable > disk.durableRecords.length)

@@ -15,7 +15,7 @@ import { type Identity, isPrefixOf } from '#protocol/identity';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { judge, type NodePosition, type ResumeToken, tokenAt } from '#protocol/resume-token';
 import type { SeededRandom } from '#simulator/seeded-random';
-import { isSame, lineOf } from '../model/records';
+import { isBlank, isSame, lineOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import type { World } from '../model/world';
 import type { GuaranteeLedger } from './guarantee-ledger';
@@ -114,6 +114,8 @@ export class Readers {
   private compare({ node, shown, disk }: SimProcess, { seq, text, log }: Expected): void {
     if (shown.outline.identity !== log) return;
     const record = disk.durableRecords[(shown.outline.indexOf(seq) ?? 0) - 1];
+    // The other checkers compare a blank with its original.
+    if (record !== undefined && isBlank(record)) return;
     const message = record === undefined ? null : entryOf(record.bytes).message;
     this.reads += 1;
     if (message !== text && this.history.mustSurvive(text))

@@ -376,6 +376,8 @@ export class Clients {
         // entry.
         if (!answer.compared && !attempt.ids.some((id) => id !== null && this.sharedIds.has(id)))
           throw new Violation('S5', `${operation.texts[0]} is known by its id, and its text is not`);
+        // The id is a generated one, and the text may be another.
+        if (!answer.compared) return this.history.recordRefused(operation);
         // A trimmed entry was committed, so it is as safe as one that a majority has acknowledged.
         this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: true });
         return attempt.acknowledged?.();
@@ -389,6 +391,8 @@ export class Clients {
         return answer.stored === 'unknown' ? this.history.recordUnknown() : this.history.recordRefused(operation);
       case 'id-conflict':
       case 'id-reserved':
+        if (answer.outcome === 'id-conflict' && answer.removed === true && hasErasure(process))
+          return this.history.recordRefused(operation);
         if (!attempt.ids.some((id) => id !== null && this.sharedIds.has(id)))
           throw new Violation('S5', `${operation.texts[0]} is told ${answer.outcome}, and no other text has its id`);
         return this.history.recordRefused(operation);
@@ -439,6 +443,11 @@ export class Clients {
     const padding = this.random.chance(paddedShare) ? '.'.repeat(this.random.below(800)) : '';
     return `a${this.textCount}-${this.random.hex(3)}${padding}`;
   }
+}
+
+/** After an erasure, a master may be unable to tell a retry from another text with the same id. */
+function hasErasure({ shown }: MasterProcess): boolean {
+  return shown.outline.erasureAt() > 0;
 }
 
 function entriesOf({ operation: { texts, lines }, ids }: Attempt): NewEntry[] {

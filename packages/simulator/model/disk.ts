@@ -21,14 +21,16 @@ import { LogOutline } from '#protocol/log/outline';
 import type { Hole } from '#protocol/log/repair';
 import { slicesOf } from '#protocol/log/slices';
 import { wholeIndexAt } from '#protocol/log/units';
-import { entryOf, type LogRecord } from '#protocol/record';
+import { entryOf, type LogRecord, restartsChecksum } from '#protocol/record';
 import { StreamIndex } from '#protocol/stream-index';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
 import { BrokenInvariant } from '../checks/broken-invariant';
 import { crc32 } from './crc32';
+import { DiskErasure } from './disk-erasure';
 import { DiskPace } from './disk-pace';
 import type { Faults } from './faults';
+import { isBlank, isSame } from './records';
 
 /** The longest time for which a running backup delays a `drop`, in milliseconds. */
 const BACKUP_MS = 5_000;
@@ -50,6 +52,8 @@ export interface DiskSnapshot {
   readonly store: string;
   readonly durableRecords: readonly LogRecord[];
   readonly hardState: HardState;
+  /** The index of the newest finished erase record. The default is 0. */
+  readonly erasedIndex?: number;
 }
 
 export interface DiskWatcher {
@@ -57,6 +61,8 @@ export interface DiskWatcher {
   truncated(disk: DiskModel, record: LogRecord): void;
   /** The disk has lost records that were written, but never synced. */
   lostUnsynced(disk: DiskModel, records: readonly LogRecord[]): void;
+  /** An erasure or a repair is about to replace a durable record. */
+  rewriting(disk: DiskModel, record: LogRecord): void;
   dropped(disk: DiskModel, index: number): void;
   savedHardState(disk: DiskModel, hardState: HardState): void;
 }
@@ -83,6 +89,7 @@ export class DiskModel {
   hardStateMs = 0;
   /** The number of completed syncs of the log. */
   syncs = 0;
+  readonly erasure: DiskErasure;
   private readonly pace: DiskPace;
   /** The completions that wait for a stall to end, or null if the disk is not stalled. */
   private stalled: (() => void)[] | null = null;
@@ -128,6 +135,7 @@ export class DiskModel {
     },
   ) {
     this.store = parts.random.hex(8);
+    this.erasure = new DiskErasure(this, parts.random);
     this.pace = new DiskPace(parts.faults);
   }
 
@@ -153,15 +161,39 @@ export class DiskModel {
   }
 
   /**
-   * Repairs damaged records with fetched copies, like `LogStore.patch`. Throws if a copy has the wrong
-   * checksum, because the repair must then have fetched a different record.
+   * Repairs damaged records with fetched copies, like `LogStore.patch`. Throws if the repair has fetched
+   * a different record.
    */
   patch(records: readonly LogRecord[]): void {
-    for (const { index, bytes } of records) {
-      if (crc32(bytes, this.checksumAt(index - 1)) !== this.checksumAt(index))
-        throw new BrokenInvariant(`${this.node} has fetched another record for index ${index}`);
-      this.damaged.delete(index);
+    for (const copy of records) {
+      const own = this.durableRecords[copy.index - 1];
+      if (own === undefined || !isSame(own, copy))
+        throw new BrokenInvariant(`${this.node} has fetched another record for index ${copy.index}`);
+      const filling = this.damaged.has(copy.index) ? this.erasure.fillingOf(own, copy) : null;
+      if (filling === null) continue;
+      if (filling !== own) this.rewrite([filling]);
+      this.damaged.delete(copy.index);
     }
+  }
+
+  /** Replaces durable records by their blanks, which are in ascending order. */
+  rewrite(blanks: readonly LogRecord[]): void {
+    for (const blank of blanks) {
+      this.parts.watcher?.rewriting(this, blank);
+      this.durableRecords[blank.index - 1] = blank;
+      this.view[blank.index - 1] = blank;
+    }
+    this.recomputeChecksums(blanks[0]?.index ?? 1);
+  }
+
+  private recomputeChecksums(from: number): void {
+    for (const record of this.durableRecords.slice(from - 1))
+      this.checksums[record.index - 1] = this.checksumOf(record);
+  }
+
+  /** Returns the running checksum at a record, from the checksum before it. */
+  checksumOf(record: LogRecord): number {
+    return crc32(record.bytes, restartsChecksum(record) ? 0 : this.checksumAt(record.index - 1));
   }
 
   /** Returns the running checksum of the first `index` durable records. */
@@ -192,10 +224,10 @@ export class DiskModel {
     return 1;
   }
 
-  /** Returns whether the entry with this id had this content, or null if the id is unknown. */
+  /** Returns whether the entry with this id had this content, or null if the id is unknown or was erased. */
   hadText(id: string, content: EntryContent): boolean | null {
     const record = this.view[(this.indexOfId.get(id) ?? 0) - 1];
-    return record === undefined ? null : isSameEntry(entryOf(record.bytes), { ...content, id });
+    return record === undefined || isBlank(record) ? null : isSameEntry(entryOf(record.bytes), { ...content, id });
   }
 
   write(records: readonly LogRecord[], done: Write['done'], mayUseReserve = false, onWritten?: () => void): void {
@@ -269,7 +301,15 @@ export class DiskModel {
     const { store, hardState } = this;
     const commit = Math.max(hardState.commit, records.length);
     const isLost = this.lostStores.has(store);
-    this.restore({ base: records.length, store, durableRecords: records, hardState: { ...hardState, commit } });
+    // The sender has finished every erase record of the snapshot.
+    const erasedIndex = records.findLast(({ control }) => control?.control === 'erase')?.index ?? 0;
+    this.restore({
+      base: records.length,
+      store,
+      durableRecords: records,
+      hardState: { ...hardState, commit },
+      erasedIndex,
+    });
     // `restore` has removed the id from `lostStores`, but a snapshot does not undo an earlier loss.
     if (isLost) this.lostStores.add(store);
   }
@@ -378,12 +418,7 @@ export class DiskModel {
   tamper(record: LogRecord): void {
     this.durableRecords[record.index - 1] = record;
     this.view = [...this.durableRecords];
-    let running = this.checksumAt(record.index - 1);
-    this.checksums.length = record.index - 1;
-    for (const { bytes } of this.durableRecords.slice(record.index - 1)) {
-      running = crc32(bytes, running);
-      this.checksums.push(running);
-    }
+    this.recomputeChecksums(record.index);
   }
 
   /**
@@ -392,20 +427,18 @@ export class DiskModel {
    */
   snapshot(): DiskSnapshot {
     const { base, store, durableRecords, hardState } = this;
-    return { base, store, durableRecords: [...durableRecords], hardState };
+    return { base, store, durableRecords: [...durableRecords], hardState, erasedIndex: this.erasure.finishedIndex };
   }
 
   /** Replaces the disk's content with a copy from `snapshot`. The process must be down. */
-  restore({ base, store, durableRecords, hardState }: DiskSnapshot): void {
+  restore({ base, store, durableRecords, hardState, erasedIndex = 0 }: DiskSnapshot): void {
     this.loseAfter(0);
     this.base = base;
     this.store = store;
     this.lostStores.delete(store);
     this.hardState = hardState;
-    for (const record of durableRecords) {
-      this.checksums.push(crc32(record.bytes, this.checksum));
-      this.durableRecords.push(record);
-    }
+    for (const record of durableRecords) this.addToDurable(record);
+    this.erasure.finishedIndex = erasedIndex;
     // Rebuild the view and its indexes.
     this.crash();
   }
@@ -424,9 +457,16 @@ export class DiskModel {
     this.durableRecords = this.durableRecords.slice(0, keep);
     if (keep < this.base) this.base = 0;
     this.checksums.length = keep;
+    this.erasure.recordLost(keep);
     this.lostStores.add(this.store);
     this.store = this.parts.random.hex(8);
     this.crash();
+  }
+
+  private addToDurable(record: LogRecord): void {
+    this.checksums.push(this.checksumOf(record));
+    this.durableRecords.push(record);
+    this.erasure.recordStored(record);
   }
 
   private addToView(record: LogRecord): void {
@@ -546,8 +586,7 @@ export class DiskModel {
     for (let at = 0; at < count; at += 1) {
       const record = records[at];
       if (record === undefined) break;
-      this.checksums.push(crc32(record.bytes, this.checksum));
-      this.durableRecords.push(record);
+      this.addToDurable(record);
       this.parts.watcher?.stored(this, record);
     }
     return count === records.length;
@@ -559,6 +598,7 @@ export class DiskModel {
       throw new BrokenInvariant(`${this.node} is cut after ${after}, and begins after ${this.base}`);
     const truncated = this.durableRecords.splice(after);
     this.checksums.length = after;
+    this.erasure.recordLost(after);
     for (const record of truncated) this.parts.watcher?.truncated(this, record);
   }
 }

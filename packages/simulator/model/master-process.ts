@@ -20,11 +20,21 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type { AppendAnswer, MasterEffect, MasterEvent, ReadIndex, Reply, Trim, TrimOptions } from '#master/core/events';
+import type {
+  AppendAnswer,
+  Erase,
+  MasterEffect,
+  MasterEvent,
+  ReadIndex,
+  Reply,
+  Trim,
+  TrimOptions,
+} from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
 import { takeLock } from '#protocol/exclusive-names';
+import type { EraseControl } from '#protocol/record';
 import type { Sender } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BrokenInvariant } from '../checks/broken-invariant';
@@ -160,6 +170,13 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...options }));
   }
 
+  /** Requests an erasure, as an operator would. */
+  erase(control: EraseControl, onOutcome: (erase: Erase) => void): void {
+    const request = this.world.nextRequest();
+    this.replies.set(request, onOutcome);
+    this.enter(() => this.dispatch({ type: 'erase', request, control }));
+  }
+
   /**
    * The wall-clock time that a majority of the voters has reached, against which retention measures the age
    * of entries. It is null if that time has jumped, or if a majority has not been heard yet.
@@ -210,6 +227,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
 
   protected tick(): void {
     this.machine.hasSpace = this.disk.hasSpace;
+    this.machine.erasure = this.disk.erasure.report;
     const { random } = this.world;
     this.dispatch({ type: 'tick', reign: random.hex(16), random: random.next(), syncs: this.disk.syncs });
   }

@@ -1,11 +1,42 @@
 /** Compares log records, and describes them for the messages of the checkers. */
-import type { LogRecord } from '#protocol/record';
+import { entryOf, type LogRecord } from '#protocol/record';
 
 const decoder = new TextDecoder();
 
+/** The cached results of `erasureViewOf`, by the bytes of the record. */
+const erasureViews = new WeakMap<Uint8Array, ErasureView>();
+
+interface ErasureView {
+  readonly isBlank: boolean;
+  /** The fields that an erasure must keep, as JSON. */
+  readonly kept: string;
+}
+
+/**
+ * Returns whether two records have the same bytes, or one is the blank of the other. checks/erasure-book.ts
+ * makes sure that only selected entries ever have a blank.
+ */
 export function isSame(a: LogRecord, b: LogRecord): boolean {
   if (a === b || a.bytes === b.bytes) return true;
-  return a.epoch === b.epoch && a.index === b.index && isEqual(a.bytes, b.bytes);
+  if (a.epoch !== b.epoch || a.index !== b.index) return false;
+  return isEqual(a.bytes, b.bytes) || (isBlank(a) !== isBlank(b) && erasureViewOf(a).kept === erasureViewOf(b).kept);
+}
+
+/** Returns whether the record is an erased entry. The checkers use this, so it shares no code with the product. */
+export function isBlank(record: LogRecord): boolean {
+  return erasureViewOf(record).isBlank;
+}
+
+function erasureViewOf({ bytes }: LogRecord): ErasureView {
+  const known = erasureViews.get(bytes);
+  if (known !== undefined) return known;
+  const { message, headers, ...kept } = entryOf(bytes);
+  const view = {
+    isBlank: message === '' && JSON.stringify(headers) === '{"rlog-erased":"true"}',
+    kept: JSON.stringify(kept),
+  };
+  erasureViews.set(bytes, view);
+  return view;
 }
 
 /** Returns whether further parts of the record's unit must follow it. */

@@ -22,7 +22,8 @@ import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
 
 /** The part of a secondary's machine that the process uses. A planted bug may supply its own. */
-export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view' | 'hasSpace'>;
+export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view' | 'hasSpace'> &
+  Partial<Pick<SecondaryMachine, 'erasure'>>;
 
 export class SecondaryProcess extends SimProcess {
   readonly leads = false;
@@ -92,6 +93,7 @@ export class SecondaryProcess extends SimProcess {
 
   protected tick(): void {
     this.core.hasSpace = this.disk.hasSpace;
+    this.core.erasure = this.disk.erasure.report;
     this.dispatch({
       type: 'tick',
       random: this.world.random.next(),

@@ -335,8 +335,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * lock's queue `REPLIES`. The fallback names of that queue (shared/protocol/exclusive-names.ts) are not
    * tried.
    *
-   * One delay stands for the transfer of all pieces. Nothing arrives if the source has become unreachable or
-   * has dropped more records meanwhile.
+   * One delay stands for the transfer of all pieces. Nothing arrives if the source has become unreachable, has
+   * dropped more records meanwhile, or has a pending erasure.
    */
   protected takeSnapshot({ to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.awaitedSnapshotBase === baseIndex) return;
@@ -349,7 +349,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const owner = exclusive.connectionOf(to ?? REPLIES);
       if (owner === null || this.outbox === null || !hosts.areLinked(owner.host, this.outbox.host)) return;
       const source = this.world.processes.get(owner.node);
-      if (source === undefined || source.disk.base !== baseIndex) return;
+      if (source === undefined || source.disk.base !== baseIndex || !source.disk.erasure.givesSnapshots) return;
       this.snapshot = source.disk.durableRecords.slice(0, baseIndex);
       const outline = new LogOutline();
       for (const record of this.snapshot) outline.append(record);
@@ -404,6 +404,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       if (!this.frozen) {
         if (this.disk.damaged.size > 0)
           for (const effect of this.repair.tick(this.world.now, this.repairFacts)) this.performRepair(effect);
+        this.disk.erasure.tick();
         this.tick();
         if (this.isAlive) this.world.ticked(this);
       }

@@ -291,6 +291,7 @@ export class World {
       stored: (disk, record) => this.watcher?.stored(disk, record),
       truncated: (disk, record) => this.watcher?.truncated(disk, record),
       lostUnsynced: (disk, records) => this.watcher?.lostUnsynced(disk, records),
+      rewriting: (disk, record) => this.watcher?.rewriting(disk, record),
       dropped: (disk, index) => this.watcher?.dropped(disk, index),
       savedHardState: (disk, hardState) => this.watcher?.savedHardState(disk, hardState),
     };

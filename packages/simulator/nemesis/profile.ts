@@ -129,6 +129,8 @@ export interface Profile {
   readonly hasStreams: boolean;
   /** The run begins with a log of format 2 on the disks, and not with a bootstrap. */
   readonly hasOldLog: boolean;
+  /** An operator erases entries. No seed draws this, so that saved seeds keep their runs. */
+  readonly hasErasures?: boolean;
   /** The broker's message size limit. Without a value there is no limit. */
   readonly messageBytesMax?: number | undefined;
   /** The settings of a wild run, or null if the run is tame. */
@@ -145,6 +147,7 @@ export interface ProfileWish {
   readonly wild?: boolean;
   readonly streams?: boolean;
   readonly oldLog?: boolean;
+  readonly erasures?: boolean;
   /** Whether the broker delivers messages of every type late or twice. */
   readonly stragglers?: boolean;
   /** Whether the run ends on slow disks and links. True also raises the limits, so that large appends fit. */
@@ -177,7 +180,11 @@ const DEFAULT_LIMITS = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const cluster = withTimers(drawCluster(random, wish), wish, random);
   const hasOldLog = !cluster.inMemory && (wish.oldLog ?? random.split('old log').chance(OLD_LOG_SHARE));
-  const profile = withStragglers({ ...cluster, hasOldLog }, wish, random.split('stragglers'));
+  const profile = withStragglers(
+    { ...cluster, hasOldLog, ...(wish.erasures === true && { hasErasures: true }) },
+    wish,
+    random.split('stragglers'),
+  );
   const streams = random.split('streams');
   // The chance is drawn even if the wish decides, so that the wish does not shift the draws in `withStreams`.
   const hasStreams = streams.chance(STREAMS_SHARE);
@@ -488,6 +495,7 @@ export function describeProfile(profile: Profile): string {
     `${name}, ${schedule}: ${nodes}${inMemory ? ' in memory' : ''}, ${clients} clients`,
     `trouble for ${troubleMs} ms, every ${calmMs} ms one of: ${actions.join(', ')}`,
     rates.join(' '),
+    ...(profile.hasErasures === true ? ['erasures'] : []),
     ...(profile.hasOldLog ? ['begins with a log of format 2'] : []),
     ...(profile.hasStreams ? [`streams; message limit: ${profile.messageBytesMax ?? 'none'}`] : []),
     ...(profile.wild === null ? [] : [describeWild(profile.wild)]),

@@ -16,7 +16,7 @@ interface Found {
  * a bug that only a rare run shows would need more seeds if any node could lead in some of them.
  */
 export function wishOf(bug: PlantedBug): ProfileWish {
-  const { schedule, wild, promotable, slow, timers, oldLog, stragglers, streams = false } = bug;
+  const { schedule, wild, promotable, slow, timers, oldLog, stragglers, erasures, streams = false } = bug;
   return {
     streams,
     slow: slow ?? false,
@@ -25,6 +25,7 @@ export function wishOf(bug: PlantedBug): ProfileWish {
     ...(wild === undefined ? {} : { wild }),
     ...(oldLog === undefined ? {} : { oldLog }),
     ...(stragglers === undefined ? {} : { stragglers }),
+    ...(erasures === undefined ? {} : { erasures }),
     ...(timers === undefined ? {} : { timers }),
   };
 }

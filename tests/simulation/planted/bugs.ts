@@ -42,6 +42,7 @@ import { replace, secondariesThat } from '#simulator/planting';
 import { PLANTED_AVAILABILITY_BUGS } from './availability';
 import { PLANTED_BORDER_BUGS } from './borders';
 import { PLANTED_CONFIGURATION_BUGS } from './configurations';
+import { PLANTED_ERASURE_BUGS } from './erasures';
 import { PLANTED_ID_BUGS } from './ids';
 import { PLANTED_LOCK_BUGS } from './lock';
 import { PLANTED_MEMORY_BUGS } from './memory';
@@ -233,4 +234,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_REPAIR_BUGS,
   ...PLANTED_UNSYNCED_BUGS,
   ...PLANTED_STRAGGLER_BUGS,
+  ...PLANTED_ERASURE_BUGS,
 ];

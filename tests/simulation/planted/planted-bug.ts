@@ -15,6 +15,8 @@ export interface PlantedBug {
   readonly streams?: boolean;
   /** It needs a run that begins with a log of format 2. */
   readonly oldLog?: true;
+  /** It needs an operator who erases entries. */
+  readonly erasures?: true;
   /** It needs late or repeated messages. */
   readonly stragglers?: true;
   /** It needs slow disks or links. */

@@ -72,6 +72,7 @@ export function withoutChecks(checker: LabChecker): Watcher {
     stored: ignore,
     truncated: ignore,
     lostUnsynced: ignore,
+    rewriting: ignore,
     dropped: ignore,
     savedHardState: ignore,
     installing: ignore,
