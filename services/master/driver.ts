@@ -29,7 +29,7 @@ import type { PendingRequests } from './requests/pending-requests';
 import type { Retention } from './retention/retention';
 
 export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect> {
-  readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasSpace' | 'step'> & {
+  readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasSpace' | 'erasure' | 'step'> & {
     readonly view: Pick<
       MasterView,
       | 'canDrain'

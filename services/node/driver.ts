@@ -18,10 +18,11 @@ import type { DropEffect, Dropped } from '#protocol/log/drops';
 import type { Group } from '#protocol/log/group-commit';
 import type { OutlineView } from '#protocol/log/outline';
 import type { LogEffect } from '#protocol/log/replica-log';
-import type { Sender, WireMessage } from '#protocol/wire/messages';
+import type { ErasureReport, Sender, WireMessage } from '#protocol/wire/messages';
 import type { BackupSource } from '#storage/backup/source';
 import { type LogStore, type PeerLog, StorageError } from '#storage/log-store';
 import { isDamage, isRepairing, isTransient } from '#storage/storage-fault';
+import { ErasureWorker } from './erasure-worker';
 import { Repairer, type RepairingRole } from './repairer';
 import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
@@ -40,7 +41,7 @@ const STORE_RETRY_MS_MAX = { full: 2_000, repairing: 60_000 };
 const PRUNE_MS = 1_000;
 
 /**
- * The longest time for which a drop of trimmed records waits for running backups. The wait needs a limit:
+ * The longest time for which a drop or an erasure waits for running backups. The wait needs a limit:
  * backups may follow each other without a pause, and a busy log fills a file of 64 MiB in a minute.
  */
 const BACKUP_WAIT_MS = 10 * 60_000;
@@ -76,6 +77,8 @@ interface Machine<Event, Effect> {
   httpUrl: string;
   /** Whether the disk has enough free space for new entries. */
   hasSpace: boolean;
+  /** How far the store has applied the erase records. */
+  erasure: ErasureReport;
   /** `mayUseReserve` says whether the next write may use the space that a full disk keeps in reserve. */
   readonly view: { readonly mayUseReserve: boolean };
   /** Handles an event. `now` is in milliseconds of the monotonic clock. */
@@ -114,6 +117,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly hardStates: HardStateKeeper;
   private readonly snapshots: SnapshotExchange;
   readonly repairer: Repairer;
+  readonly erasures: ErasureWorker;
   readonly writes = new WriteWatch();
   private ticker: NodeJS.Timeout | null = null;
   private pruneTimer: NodeJS.Timeout | undefined;
@@ -153,6 +157,13 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       drop: (effect) => this.drop(effect),
       run: (work) => this.run(work),
     });
+    this.erasures = new ErasureWorker({
+      store,
+      logger,
+      now: () => performance.now(),
+      untilBackedUp: () => this.untilBackedUp(),
+      run: (work) => this.run(work),
+    });
   }
 
   start(httpUrl: string): void {
@@ -163,6 +174,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       this.repairer.tick();
       this.writes.tick(this.parts.store.syncCount);
       this.parts.machine.hasSpace = this.parts.store.shortage === null;
+      // An attempt begins by asking for backups, which a report in the same turn would call an obstacle.
+      this.parts.machine.erasure = this.erasures.report;
+      this.erasures.tick();
       this.tick();
     }, TICK_MS);
     this.pruneTimer = setInterval(() => this.run(this.pruneSetAside()), PRUNE_MS);

@@ -32,7 +32,7 @@ import type { LagWatch } from './lag-watch';
 import type { SecondaryLines } from './replication-lines';
 
 interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffect> {
-  readonly machine: Pick<SecondaryMachine, 'httpUrl' | 'hasSpace' | 'step' | 'view'>;
+  readonly machine: Pick<SecondaryMachine, 'httpUrl' | 'hasSpace' | 'erasure' | 'step' | 'view'>;
   readonly broker: SecondaryBroker;
   readonly injector: FaultInjector;
   readonly catchUp: Pick<CatchUpReport, 'tick'>;

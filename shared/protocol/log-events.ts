@@ -44,6 +44,8 @@ export const LOG_EVENTS = {
   'entries.contradiction': 'a batch contradicts the log',
   'entries.stored': 'stored the entries of a request',
   'entries.unexpected-message': 'dropped a message that does not belong in the entries queue',
+  'erasure.finished': 'this node has finished an erasure',
+  'erasure.waiting': 'an erasure cannot finish yet, retrying',
   'exchange.mismatch': 'an exchange exists with other settings',
   'faults.injected': 'fault injection settings changed',
   'fetch.failed': 'a fetch cannot be answered',

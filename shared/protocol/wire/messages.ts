@@ -69,9 +69,9 @@ const erasureReport = z.object({
   /** The index of the newest erase record that the store has finished, or 0 if there is none. */
   finishedIndex: uint,
   /** The bytes that the store has yet to rewrite. It is absent unless they are known. */
-  bytesLeft: uint.optional(),
+  bytesLeft: uint.exactOptional(),
   /** Why the store cannot finish, as a sentence. It is absent if nothing is in the way. */
-  obstacle: z.string().max(OBSTACLE_LENGTH_MAX).optional(),
+  obstacle: z.string().max(OBSTACLE_LENGTH_MAX).exactOptional(),
 });
 /** How far a node's store has applied the erase records of its log (erasure.ts). */
 export type ErasureReport = Readonly<z.infer<typeof erasureReport>>;

@@ -36,6 +36,7 @@ function driverOf(effects: readonly Effect[], store: LogStore = new MemoryLogSto
     machine: {
       httpUrl: '',
       hasSpace: true,
+      erasure: { finishedIndex: 0 },
       view: { mayUseReserve: false },
       step: (_, event) => {
         if (event.type === 'go') return effects;
