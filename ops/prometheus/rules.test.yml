@@ -320,6 +320,26 @@ tests:
               runbook: docs/operations/monitoring.md#a-store-is-damaged
       - { eval_time: 12m, alertname: RlogStoreDamaged, exp_alerts: [] }
 
+  - name: one member erases in minutes, the other stays behind across a failover
+    interval: 1m
+    input_series:
+      - series: rlog_erasure_unfinished{log="orders", node="a", member="b"}
+        values: 0 1x5 0x24 stale
+      - series: rlog_erasure_unfinished{log="orders", node="a", member="c"}
+        values: 0 1x30 stale
+      - series: rlog_erasure_unfinished{log="orders", node="b", member="c"}
+        values: _x32 1x38 0x5
+    alert_rule_test:
+      - { eval_time: 55m, alertname: RlogErasureUnfinished, exp_alerts: [] }
+      - eval_time: 65m
+        alertname: RlogErasureUnfinished
+        exp_alerts:
+          - exp_labels: { severity: ticket, log: orders, member: c }
+            exp_annotations:
+              summary: c has not finished an erasure in the log orders for an hour.
+              runbook: docs/operations/monitoring.md#an-erasure-does-not-finish
+      - { eval_time: 74m, alertname: RlogErasureUnfinished, exp_alerts: [] }
+
   - name: the broker has an alarm, then is gone
     interval: 15s
     input_series:

@@ -139,6 +139,14 @@ groups:
           summary: 'Corruption in the log {{ $labels.log }} on {{ $labels.node }} is not repaired.'
           runbook: docs/operations/monitoring.md#a-store-is-damaged
 
+      - alert: RlogErasureUnfinished
+        expr: max by (log, member) (rlog_erasure_unfinished) == 1
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.member }} has not finished an erasure in the log {{ $labels.log }} for an hour.'
+          runbook: docs/operations/monitoring.md#an-erasure-does-not-finish
+
       - alert: RlogBrokerBlocked
         expr: max by (log) (rlog_broker_blocked) == 1
         for: 15s

@@ -134,6 +134,7 @@ function statusOf(
       return {
         ...body,
         ...scrubOf(store),
+        ...driver.erasures.health,
         filterIndex: store.filters.status,
         grants: grantsFingerprint(settings.http),
       };

@@ -22,7 +22,13 @@ export const WIRE_COUNTERS = {
   malformed: WHOLE.describe('Messages that could not be read.'),
 };
 
+export const ERASURE_PROGRESS = {
+  bytesLeft: WHOLE.exactOptional().describe('The bytes that are yet to be rewritten; omitted: not known.'),
+  obstacle: z.string().exactOptional().describe('Why it cannot finish; omitted: nothing is known to be in the way.'),
+};
+
 export const STORE_HEALTH = {
+  erasing: z.strictObject(ERASURE_PROGRESS).exactOptional().describe('Present while this node applies an erasure.'),
   losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node, as sentences.'),
   scrubbedAt: z
     .string()

@@ -125,6 +125,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       ...body,
       status,
       ...scrubOf(context.store),
+      ...driver.erasures.health,
       filterIndex: context.store.filters.status,
       grants,
       ...(reportsLagging() && { lagging: true as const }),

@@ -274,6 +274,11 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
     return { index: log.committedErasure, unfinished };
   }
 
+  /** The unfinished nodes as they are reported to operators. The list is empty unless this node leads. */
+  get unerased(): ErasureProgress['unfinished'] {
+    return this.phaseName === 'leader' ? this.erasureProgress.unfinished : [];
+  }
+
   /** The number of requests that wait for their write concern. */
   get waiting(): number {
     return this.leadership?.clients.size ?? 0;

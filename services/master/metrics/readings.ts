@@ -58,6 +58,7 @@ export function masterReadings(parts: MetricSources): RoleReadings {
     ),
     rlog_member_status: isStandby ? [] : statuses(members, view.foreign(now)),
     ...queueReadings(members),
+    rlog_erasure_unfinished: phaseName === 'leader' ? erasureSeries(view) : [],
     ...exposureReadings(isStandby ? null : parts.exposure),
     rlog_waiting_clients: view.waiting,
     rlog_waiting_seconds: (now - (parts.waitingSince ?? now)) / 1000,
@@ -109,6 +110,10 @@ function statuses(
   return [...found].flatMap(([member, current]) =>
     STATUSES.map((status) => ({ labels: { member, status }, value: Number(status === current) })),
   );
+}
+
+function erasureSeries({ nodes, unerased }: MasterView): readonly Series<'rlog_erasure_unfinished'>[] {
+  return nodes.map((member) => ({ labels: { member }, value: Number(unerased.some(({ node }) => node === member)) }));
 }
 
 function exposureReadings(

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { type Described, LOG_FORMAT, MISSING_NODE, SHORTAGE, WHOLE } from '#http/openapi/schemas';
-import { GRANTS_HEALTH, MASTER_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
+import { ERASURE_PROGRESS, GRANTS_HEALTH, MASTER_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
 import type { Counters } from '../core/counters';
 import type { Exposure } from '../core/members/exposure';
 import type { RetentionBounds } from '../retention/retention';
@@ -98,6 +98,11 @@ export const MASTER_HEALTH = z
       .readonly()
       .exactOptional()
       .describe('Members that have not confirmed the last purge to this master.'),
+    unerased: z
+      .array(z.strictObject({ node: z.string(), isReachable: z.boolean(), ...ERASURE_PROGRESS }))
+      .readonly()
+      .exactOptional()
+      .describe('The nodes, this one included, that are not known to have finished every erasure.'),
     full: z
       .array(z.string())
       .readonly()

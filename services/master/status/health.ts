@@ -65,7 +65,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const unsurvivable = view.phaseName === 'leader' && settings.quorumAppend ? unsurvivableLosses(view) : null;
   const foreign = view.foreign(now);
   // `unpurged` lists the members that have not confirmed the last purge.
-  const { fullNodes: full, unpurged } = view;
+  const { fullNodes: full, unpurged, unerased } = view;
   const warnings = [...warningsOf(view, settings), ...hindrances];
   const unlisted = view.unlisted(now);
   if (unlisted.length > 0) warnings.push(`${UNLISTED}: ${unlisted.join(', ')}. ${UNLISTED_REMEDY}`);
@@ -102,6 +102,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     ...(shortage === null ? {} : { storage: shortage }),
     ...(full.length > 0 ? { full } : {}),
     ...(unpurged.length > 0 ? { unpurged } : {}),
+    ...(unerased.length > 0 ? { unerased } : {}),
     ...(unsurvivable === null ? {} : { unsurvivable }),
     ...(unlisted.length > 0 ? { unlisted } : {}),
     ...(status === 'recovering' ? { waitingFor: view.waitingFor(now) } : {}),

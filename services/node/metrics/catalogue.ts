@@ -62,6 +62,11 @@ export const METRICS = {
     labels: ['member'],
     help: '1 while the queue of a member has dropped batches, which the member has to fetch. Needs MANAGEMENT_URL.',
   },
+  rlog_erasure_unfinished: {
+    type: 'gauge',
+    labels: ['member'],
+    help: '1 while a node is not known to have finished every erasure. The master exports it for itself and each member.',
+  },
   rlog_exposed_entries: {
     type: 'gauge',
     labels: ['below'],

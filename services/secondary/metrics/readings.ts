@@ -29,6 +29,7 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     rlog_member_queue_messages: [],
     rlog_member_queue_bytes: [],
     rlog_member_queue_overflowed: [],
+    rlog_erasure_unfinished: [],
     rlog_exposed_entries: [],
     rlog_exposed_seconds: null,
     rlog_waiting_clients: 0,

@@ -93,6 +93,7 @@ const HEALTHY = {
     'rlog_member_status member="b",status="Healthy"': (at) => Number(at > 0),
     'rlog_member_status member="b",status="Unknown"': (at) => Number(at === 0),
     'rlog_member_lag_entries member="b"': 3,
+    'rlog_erasure_unfinished member="b"': (at) => Number(at === 0),
     'rlog_member_queue_overflowed member="b"': 0,
     rlog_amqp_appends_rejected_total: (_, hasRestarted) => (hasRestarted ? 0 : 1),
   },

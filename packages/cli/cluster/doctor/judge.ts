@@ -19,6 +19,10 @@ const FULL = 'it refuses appends. Free space with rlog trim or retention.';
 /** A disk gets a warning if its free space is below this multiple of DISK_FREE_MIN. */
 const LOW_SPACE_FACTOR = 2;
 
+interface Erasing {
+  readonly obstacle?: string;
+}
+
 /** The fields of `/health` that the checks read, from a master or a secondary. */
 interface Details extends Health {
   readonly log: string | null;
@@ -35,6 +39,10 @@ interface Details extends Health {
   readonly losses?: readonly string[];
   readonly full?: readonly string[];
   readonly unpurged?: readonly string[];
+  /** This node's own unfinished erasure. */
+  readonly erasing?: Erasing;
+  /** The master's list of the nodes that have not finished an erasure. */
+  readonly unerased?: readonly (Erasing & { readonly node: string; readonly isReachable: boolean })[];
   readonly broker: {
     readonly connected: boolean;
     readonly blocked: boolean;
@@ -228,6 +236,20 @@ function* diskProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   for (const node of nodes.flatMap(({ health }) => health.unpurged ?? []))
     yield ['warning', `${node} has not confirmed the last purge, and may still hold the entries.`];
   for (const node of full) yield ['fault', `${node} has a full disk: ${FULL}`];
+  yield* erasureProblems(nodes);
+}
+
+/** An erasure that is merely running gets a warning. One that cannot finish by itself is a fault. */
+function* erasureProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
+  const obstacles = new Map<string, string | undefined>();
+  for (const { node, isReachable, obstacle } of nodes.flatMap(({ health }) => health.unerased ?? []))
+    obstacles.set(node, obstacle ?? (isReachable ? undefined : 'The master does not hear it.'));
+  for (const { node, erasing } of nodes.map(({ health }) => health))
+    if (erasing !== undefined) obstacles.set(node, erasing.obstacle ?? obstacles.get(node));
+  for (const [node, obstacle] of obstacles) {
+    const says = `${node} has not finished an erasure, and may still hold the entries.`;
+    yield obstacle === undefined ? ['warning', says] : ['fault', `${says} ${obstacle}`];
+  }
 }
 
 function leastFree(nodes: readonly AnsweringNode[]): string {

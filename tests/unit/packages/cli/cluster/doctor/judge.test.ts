@@ -98,6 +98,21 @@ it.each<[string, Examined[], string]>([
     [node('master', { losses: ['this node lost entries 3 to 9'] })],
     'disk fault: master: this node lost entries',
   ],
+  [
+    'a running erasure',
+    [node('master', { erasing: {}, unerased: [{ node: 'master', isReachable: true }] })],
+    'disk warning: master has not finished an erasure',
+  ],
+  [
+    'an erasure that waits for a member',
+    [node('master', { unerased: [{ node: 'a', isReachable: false }] })],
+    'disk fault: a has not finished an erasure, and may still hold the entries. The master does not hear it.',
+  ],
+  [
+    'an erasure that is blocked',
+    [node('master', { erasing: { obstacle: 'No space.' } })],
+    'disk fault: master has not finished an erasure, and may still hold the entries. No space.',
+  ],
   ['a purge that is owed', [node('master', { unpurged: ['a'] })], 'disk warning: a has not confirmed the last purge'],
   [
     'an exceeded quota',
