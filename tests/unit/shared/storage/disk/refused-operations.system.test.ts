@@ -7,7 +7,8 @@ import { RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from './crashing-file-system';
 import { randomOf } from './disk-harness';
-import { CONTROLS, ENTRIES, flipEntry, repaired, type Written, written } from './repair/damaged-store';
+import { blanked, filesWith } from './erasure/clinic-log';
+import { CONTROLS, ENTRIES, flipEntry, repaired, textOf, type Written, written } from './repair/damaged-store';
 
 const voters = ['a', 'b', 'c'];
 const LAST = CONTROLS + ENTRIES;
@@ -28,6 +29,8 @@ interface Scenario {
   readonly spared?: string;
   /** The records that a step truncates. */
   readonly gone?: readonly LogRecord[];
+  /** The seqs of the entries that a step erases. */
+  readonly erased?: readonly number[];
 }
 
 /** Makes the `nth` changing operation fail. The result then names that operation. */
@@ -96,13 +99,15 @@ async function run(
   await (await reopen()).close().catch(checkStop);
 }
 
-async function expectWhole({ before, records, baseIndex, gone = [] }: Scenario, left: CrashingFileSystem) {
+async function expectWhole({ before, records, baseIndex, gone = [], erased = [] }: Scenario, left: CrashingFileSystem) {
   const store = await repaired(left);
   expect([store.storeId, store.baseIndex, store.losses]).toEqual([before.storeId, baseIndex, []]);
   expect(plain(await readAll(store, baseIndex + 1))).toEqual(plain(records.slice(baseIndex)));
   const entries = records.slice(CONTROLS).filter(({ control }) => control === null);
   expect(entries.map(({ id }) => store.seqOfId(id))).toEqual(entries.map(({ seq }) => seq));
   expect(gone.map(({ id }) => store.seqOfId(id))).toEqual(gone.map(() => null));
+  expect(erased.filter((seq) => store.hadText(`id-${seq}`, { message: '' }) !== null)).toEqual([]);
+  expect(erased.flatMap((seq) => filesWith(left, textOf(seq)))).toEqual([]);
 }
 
 function entriesAfter(last: LogRecord, name: string, count: number): LogRecord[] {
@@ -215,6 +220,18 @@ async function scrub(): Promise<Scenario> {
   return { before, steps: [verify], records: before.records, baseIndex: CONTROLS + 10 };
 }
 
+async function erasure(): Promise<Scenario> {
+  const before = await written({ voters, trimmed: 2, segmentBytes: 3_000 });
+  const more = [before.source.entry(), before.source.eraseRecord({ streams: ['old'] }), before.source.entry()];
+  const steps = [
+    appending(more),
+    (store) => store.saveHardState({ ...store.hardState, commit: LAST + 3 }),
+    (store) => store.erase(),
+  ];
+  const erased = [1, 2, 3, 4, 5];
+  return { before, steps, records: blanked([...before.records, ...more], erased), baseIndex: CONTROLS + 2, erased };
+}
+
 /** The disk of the run that is under way. */
 let current: CrashingFileSystem;
 
@@ -224,6 +241,7 @@ test.each([
   ['the installation of a snapshot', installation, /^rename .*salvage\.json\.new/],
   ['the adoption of indexes', adoption, /^rename .*snapshot-in/],
   ['the repair of a record', repair, /^write .*\.log/],
+  ['an erasure', erasure, /^rename .*split\.new/],
   ['a scrub', scrub, /^rename .*base\.json\.new/],
   ['the copy of an unreadable segment', unreadableSector, /^rename .*\.log$/],
 ])('a store continues and loses nothing if the disk refuses any operation of %s', async (_, make, expected) => {
