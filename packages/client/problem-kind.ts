@@ -7,6 +7,7 @@ export type ProblemKind =
   | 'another-log'
   | 'cross-origin-request'
   | 'deposed'
+  | 'erasure-pending'
   | 'foreign-log'
   | 'headers-too-large'
   | 'history-gone'

@@ -88,7 +88,11 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       trace: traceTo(logger),
     },
   );
-  const backups = new BackupSource({ ...context, view });
+  const backups = new BackupSource({
+    ...context,
+    view,
+    mayLackErasure: () => view.mayLackErasureAt(performance.now()),
+  });
   const driver: SecondaryDriver = new SecondaryDriver({
     ...context,
     machine,

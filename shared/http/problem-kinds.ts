@@ -264,7 +264,7 @@ export const PROBLEM_KINDS = {
     status: 409,
     title: 'The log has another history',
     meaning:
-      'The request names an entry ("holds", Rlog-Holds) or an earlier backup ("since") that is not part of this log. A failover or a restore dropped it, or it belongs to another log.',
+      'The request names an entry ("holds", Rlog-Holds) or an earlier backup ("since") that is not part of this log. A failover or a restore dropped it, or it belongs to another log. A backup may also precede an erasure.',
     remedy:
       'Append a lost entry again with the same id. Start a read again from a committed entry. For a backup, leave "since" out.',
   },
@@ -428,6 +428,13 @@ export const PROBLEM_KINDS = {
     title: 'New entries do not reach this node',
     meaning: 'The read has to wait for entries, and this node is removed or cut off. "stale" gives the reason.',
     remedy: 'Read from another node, or retry once a master leads. This node still serves the entries that it holds.',
+  },
+  erasurePending: {
+    name: 'erasure-pending',
+    status: 503,
+    title: 'An erasure is pending',
+    meaning: 'The node has not applied an erasure yet, so its backup would contain the erased entries.',
+    remedy: 'Ask another node, or retry once this node has finished. Its /health shows what the erasure waits for.',
   },
   notReady: {
     name: 'not-ready',

@@ -18,6 +18,7 @@ import { type Identity, isForeign, logIdOf, longerOf } from '#protocol/identity'
 import type { LogOutline } from '#protocol/log/outline';
 import { entryOf, type LogFormat } from '#protocol/record';
 import { hasBeginPermission } from './begin-permission';
+import { readFinished } from './disk/erasure/finished';
 import { NO_BASE, readBase } from './disk/format/base';
 import {
   BASE,
@@ -104,6 +105,11 @@ export interface Inspection {
   readonly list: ConfigurationInspection | null;
   /** The commit index that the store knows, and the seq of the last entry up to it. */
   readonly commit: { readonly index: number; readonly seq: number };
+  /**
+   * The newest erase record, and whether the folder is known to be free of the entries that it selects. It is
+   * absent if the log has no such record.
+   */
+  readonly erasure?: { readonly index: number; readonly isFinished: boolean };
   /** The total size of the segment files. */
   readonly bytes: number;
   readonly segments: number;
@@ -239,6 +245,8 @@ class Inspector {
     const reached = { own: { outline, commit }, log, first, isDamaged: this.damages.length > 0 };
     if (baseIndex > 0) await this.checkIndex(IDS, baseIndex, storeId);
     if (outline.formatAt(baseIndex) === 3) await this.checkIndex(STREAMS, baseIndex, storeId);
+    const erasureIndex = outline.erasureAt();
+    const isFinished = erasureIndex > 0 && (await readFinished(this.location)) >= erasureIndex;
     const found: Scan['found'] = {
       directory,
       identity,
@@ -258,6 +266,7 @@ class Inspector {
       epochs: walked.epochs,
       list: walked.configuration,
       commit: { index: commit, seq: outline.seqAt(commit) },
+      ...(erasureIndex > 0 && { erasure: { index: erasureIndex, isFinished } }),
       bytes: walked.bytes,
       segments: segments.length,
       tornBytes: walked.tornBytes,

@@ -8,6 +8,8 @@
  *
  * A stale backup (see freshness.ts) has no record to reach, and comes from the node with the highest commit
  * that can send one.
+ *
+ * A node gives no full backup while it applies an erasure. If no other node gives one, the command waits.
  */
 import { realpath } from 'node:fs/promises';
 import { isRefusal, RefusedError, RlogError } from '#client/errors';
@@ -19,7 +21,7 @@ import type { SeenNode } from '../cluster/nodes';
 import type { Context } from '../command-line/command';
 import { type Unfinished, writeNewFile } from '../io/new-file';
 import { WrongUse } from '../io/outcome';
-import { sizeOf } from '../io/output';
+import { notifyOfWait, sizeOf } from '../io/output';
 import { isSink, writeThrough } from '../io/sink';
 import { confirmedOrStale, holdersOfLog, warnOfUncommitted } from './freshness';
 import { committedHeader, type Download, download } from './remote';
@@ -31,9 +33,11 @@ import { spoolTo, withSeekable } from './spool';
  */
 const CATCH_UP_MS = 2_000;
 const POLL_MS = 200;
+/** The pause before all nodes are asked again, while they apply an erasure. */
+const ERASURE_POLL_MS = 1_000;
 /**
- * The number of failovers that a backup survives. Each failover restarts the download, so a master that keeps
- * crashing would otherwise keep the command running forever.
+ * The number of failovers and erasures that a backup survives. Each of them restarts the download, so a master
+ * that keeps crashing would otherwise keep the command running forever.
  */
 const FAILOVERS_MAX = 3;
 
@@ -66,12 +70,13 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   const { path, since, allowStale } = wanted;
   const { host } = context;
   const earlier = since === null ? null : await earlierBackupAt(since, context);
-  const take = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
+  const tryToTake = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
     // The result is null if no master with a quorum answers and `allowStale` is set.
     const required = await confirmedOrStale((retryMs) => committedHeader(context, retryMs), allowStale, context);
     const taken = await takeAcrossFailovers(unfinished, { wanted, earlier, required, context });
     return { ...taken, path, stale: required === null };
   };
+  const take: typeof tryToTake = (unfinished) => afterErasure(() => tryToTake(unfinished), context);
   // A *sink* is standard output, a pipe or a device. The backup is verified in a temporary file before it
   // goes there.
   if (await isSink(path)) return writeThrough(wanted, host, (write) => spoolTo(write, host, take));
@@ -90,33 +95,60 @@ async function earlierBackupAt(path: string, { host }: Context): Promise<BackupF
   return { ...(await withSeekable(path, host, (file) => readBackup(nodeFileSystem, file))), path };
 }
 
+/** Repeats `take` for `bulkRetryMs` while it fails because of a pending erasure. */
+async function afterErasure<Result>(take: () => Promise<Result>, context: Context): Promise<Result> {
+  for (let deadline: number | undefined; ; await pause(ERASURE_POLL_MS)) {
+    try {
+      return await take();
+    } catch (cause) {
+      if (!isRefusal(cause, 'erasure-pending')) throw cause;
+      const reason = 'the nodes are erasing entries, and give no backup until those are gone';
+      if (deadline === undefined && context.bulkRetryMs > 0) notifyOfWait(context, reason);
+      deadline ??= performance.now() + context.bulkRetryMs;
+      const advice = 'rlog doctor shows what they wait for, and --retry lets this command wait longer';
+      if (performance.now() >= deadline)
+        throw new RlogError(`${reason}. Nothing was written; ${advice}`, false, { cause });
+    }
+  }
+}
+
 /**
- * Takes the backup, and tries again if it failed while the epoch changed. A failover or a restart of the
- * master aborts downloads and stalls the secondaries.
+ * Takes the backup, and tries again if it failed while the epoch changed or an erasure was committed. A
+ * failover or a restart of the master aborts downloads and stalls the secondaries.
  */
 async function takeAcrossFailovers(
   unfinished: Unfinished,
   task: Task,
   failoversLeft = FAILOVERS_MAX,
 ): Promise<BackupFile> {
-  const { required, context } = task;
+  const { earlier, required, context } = task;
+  if (earlier !== null && earlier.header.log === required?.log && earlier.end.index < (required.erasure?.index ?? 0))
+    throw new RlogError(
+      `entries were erased after ${earlier.path} was made, and its chain may still have them. Nothing was written; take a full backup, without --since`,
+      false,
+    );
   try {
     return await takeFromAny(unfinished, task);
   } catch (error) {
     if (!(error instanceof RlogError) || required === null || failoversLeft === 0) throw error;
     const current = await committedHeader(context, context.bulkRetryMs);
-    if (current.log !== required.log || current.last.epoch === required.last.epoch) throw error;
+    const hasChanged = current.last.epoch !== required.last.epoch || current.erasure?.index !== required.erasure?.index;
+    if (current.log !== required.log || !hasChanged) throw error;
     return takeAcrossFailovers(unfinished, { ...task, required: current }, failoversLeft - 1);
   }
 }
 
-/** Tries one node after another until one delivers a valid backup. Throws the last failure if none does. */
+/**
+ * Tries one node after another until one delivers a valid backup. If none does, throws a refusal for a pending
+ * erasure, or else the last failure.
+ */
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
   const { required, context } = task;
   const isStale = required === null;
   const highestCommitFirst = await holdersOfLog(context, isStale);
   const sources = isStale ? highestCommitFirst : [...highestCommitFirst].sort((a, b) => rankOf(a) - rankOf(b));
   let failure = new RlogError('no node sent a backup', false);
+  let erasing: RlogError | null = null;
   for (const node of sources) {
     try {
       await save(await upToDateDownload(node, task), unfinished, task);
@@ -126,10 +158,12 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;
       failure = error.withStored(false);
-      context.host.printToStderr(`rlog: no backup from ${node.name}: ${failure.message}`);
+      if (isRefusal(failure, 'erasure-pending')) erasing = failure;
+      else context.host.printToStderr(`rlog: no backup from ${node.name}: ${failure.message}`);
       await unfinished.file.truncate();
     }
   }
+  if (erasing !== null) throw erasing;
   // `lost` means that the index of trimmed entries is damaged. A full backup needs that index, but an export
   // does not.
   if (!isRefusal(failure, 'lost')) throw failure;

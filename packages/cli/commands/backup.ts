@@ -42,6 +42,7 @@ export const BACKUP = defineCommand(
 up-to-date secondary if there is one. FILE appears only when it is complete, verified and synced.
 A read token is sufficient. The command runs at low CPU priority. For - (standard output), a pipe
 or a device, the backup is first verified in TMPDIR, which needs room for it.
+After rlog erase, the next backup must be a full one, and it waits until a node has finished.
 
 Examples:
   rlog backup rlog-$(date +%F).backup --rate 20

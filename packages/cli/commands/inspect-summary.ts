@@ -29,6 +29,7 @@ export function summaryOf(found: Inspection): string {
       'committed',
       `at least up to index ${found.commit.index} (${found.commit.index > found.lastIndex ? 'beyond the damage' : `seq ${found.commit.seq}`})`,
     ),
+    ...erasureLines(found),
     ...configurationLines(found),
     ...epochLines(found),
     line('files', `${counted(found.segments, 'segment')}, ${counted(found.bytes, 'byte')}`),
@@ -73,6 +74,12 @@ function unitLines({ incompleteUnit: unit }: Inspection): string[] {
       `the atomic append of seq ${unit.first} to ${unit.last}; the node fetches the rest or truncates it`,
     ),
   ];
+}
+
+function erasureLines({ erasure }: Inspection): string[] {
+  if (erasure === undefined) return [];
+  const state = erasure.isFinished ? 'finished' : 'not finished, so the folder may still have the erased entries';
+  return [line('erasure', `the newest is at index ${erasure.index}, and is ${state}`)];
 }
 
 function hardStateOf({ promised: hardState }: Inspection): string {

@@ -54,5 +54,6 @@ export async function saveBackup(
 function lastSeq(tail: string): number {
   const { end, stopped } = JSON.parse(TRAILER.exec(tail)?.[1] ?? '{}') as { end?: { seq: number }; stopped?: string };
   if (end !== undefined) return end.seq;
+  if (stopped === 'erased') throw new Refusal('entries were erased during the download');
   throw new Refusal(stopped === undefined ? 'the download was cut short' : 'the log was trimmed during the download');
 }

@@ -10,7 +10,7 @@ export const BACKUP_OPERATIONS: Operations = {
   'GET /backup': {
     summary: 'Download a backup',
     description:
-      'Every committed record, with checksums, for `rlog restore`. An interrupted response lacks its trailer; a concurrent trim is reported in the trailer. `rlog verify FILE` detects both. Requires read access.',
+      'Every committed record, with checksums, for `rlog restore`. An interrupted response lacks its trailer; a concurrent trim or erasure is reported in the trailer. `rlog verify FILE` detects both. Requires read access.',
     query: BACKUP_QUERY,
     responses: {
       200: {
@@ -25,6 +25,7 @@ export const BACKUP_OPERATIONS: Operations = {
       PROBLEM_KINDS.trimmed,
       PROBLEM_KINDS.foreignLog,
       PROBLEM_KINDS.notReady,
+      PROBLEM_KINDS.erasurePending,
       PROBLEM_KINDS.notMaster,
       PROBLEM_KINDS.noMaster,
       PROBLEM_KINDS.noQuorum,

@@ -9,6 +9,7 @@
  * - A record cannot be read.
  * - The node has deleted trimmed records that the backup still needs. It keeps them for up to 10 minutes,
  *   except for a purge or on a full disk.
+ * - An erasure has changed the log.
  *
  * A backup takes no space on this node's disk, and works while the master's disk is full.
  */
@@ -140,6 +141,15 @@ function checkRunning(stopping: AbortSignal): void {
 function refusalOf(refused: Refusal['refused'], reader: LogReader): ProblemError {
   if (refused === 'nothing') return notNow('no entry is known to be committed here yet');
   if (refused === 'behind') return notNow('this node does not hold the log up to "since" yet');
+  if (refused === 'catching-up') return notNow('this node is catching up with its master: ask another node');
+  if (refused === 'erasing') {
+    const detail = 'this node is erasing entries, and gives no full backup until they are gone';
+    return new ProblemError({ kind: PROBLEM_KINDS.erasurePending, detail, headers: { 'Retry-After': '1' } });
+  }
+  if (refused === 'erased') {
+    const detail = 'entries were erased after the position that "since" names: ask for a backup without "since"';
+    return new ProblemError({ kind: PROBLEM_KINDS.otherHistory, detail });
+  }
   if (refused === 'trimmed') {
     const { first } = reader.position();
     const detail = 'the log was trimmed beyond the position that "since" names: ask for a backup without "since"';

@@ -163,6 +163,14 @@ export class SecondaryView {
     return httpUrl === null || this.parts.master.isSilent(now) ? null : { node, httpUrl };
   }
 
+  /**
+   * Returns whether this node is catching up, and so may have blanks without the erase record that follows
+   * them. It is false without a live master, so that a lone survivor can still be backed up.
+   */
+  mayLackErasureAt(now: number): boolean {
+    return this.commitIndex < this.parts.placement.catchUpCommit && this.leaderAt(now) !== null;
+  }
+
   /** The name of the last master that has announced itself, or '' if none has since this role began. */
   get lastLeader(): string {
     return this.parts.master.lastLeader;

@@ -60,8 +60,10 @@ export function readBackup(fileSystem: FileSystem, path: string): Promise<Backup
     if (read === null) throw new BackupError(path, 'has no trailer: it was truncated, or its last bytes are damaged');
     const { header } = start;
     const { end } = read;
-    if ('stopped' in end)
-      throw new BackupError(path, 'was not finished: the log was trimmed while it was copied. Take a new backup');
+    if ('stopped' in end) {
+      const cause = end.stopped === 'erased' ? 'entries were erased' : 'the log was trimmed';
+      throw new BackupError(path, `was not finished: ${cause} while it was copied. Take a new backup`);
+    }
     const framesFrom = start.size + (header.snapshotBytes ?? 0);
     if (framesFrom > size - read.size) throw new BackupError(path, 'is shorter than its header says');
     return { path, header, ...end, framesFrom, framesTo: size - read.size };

@@ -3,6 +3,9 @@
  * unchanged. Otherwise they become a *new log*, in which this node is the only voter, so the former
  * configurations are left out. The new log begins with an epoch 1 of its own, whose reign is the new log id.
  * Each record of the former log therefore moves one epoch later.
+ *
+ * The entries that an erase record selects are blank in its backup. A new log leaves that record out, because
+ * it would blank the masks that this restore writes. The same log keeps it, and its node applies it again.
  */
 import { lastInputIn } from '#protocol/bookkeeping';
 import type { HardState } from '#protocol/hard-state';
@@ -36,6 +39,8 @@ export interface FillingOptions {
   readonly sameLog: boolean;
   /** Replaces the entries that the operator wants erased (erasure.ts). */
   readonly erasure?: { apply(record: LogRecord): LogRecord } | undefined;
+  /** Whether the restored log may have erased entries, of this restore or of an earlier erasure. */
+  readonly hasErased: boolean;
   readonly origin: Origin;
   /**
    * A restore normally resets the ages of the entries: for RETENTION_AGE, no entry counts as older than the
@@ -106,7 +111,7 @@ export class Filling implements RecordSink {
     else await this.reachEpochOf(start);
     // An erased entry is marked with a header, which needs format 3. The new log gets the format record at
     // its start, because entries from before the former log's format record may be erased too.
-    if (this.options.erasure !== undefined && this.store.opened.formatIndex === null)
+    if (this.options.hasErased && this.store.opened.formatIndex === null)
       await this.appendControls([{ control: 'format', format: 3 }]);
   }
 
@@ -202,8 +207,8 @@ export class Filling implements RecordSink {
       this.records.push(controlRecord(position, { control: 'epoch', reign, ...this.self, ...earlierRestore }));
     } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
-    // For an erasure, `bootstrap` has already written the format record.
-    else if (control?.control === 'format' && this.options.erasure === undefined)
+    // For a log with erased entries, `bootstrap` has already written the format record.
+    else if (control?.control === 'format' && !this.options.hasErased)
       this.records.push(controlRecord(position, control));
   }
 

@@ -8,12 +8,14 @@
  *
  * The header and the trailer each have their own checksum (../disk/io/checked-line.ts), and the frames carry
  * the running checksum, so every changed byte is detected. A truncated backup has no trailer. If a trim
- * dropped records before they were copied, the trailer is {"stopped":"trimmed"}.
+ * dropped records before they were copied, the trailer is {"stopped":"trimmed"}. If an erasure began
+ * meanwhile, it is {"stopped":"erased"}.
  *
  * An *increment* holds the records after the position at which an earlier backup ends. Two logs with a record
  * of the same index, epoch and reign are equal up to that record (Raft's log matching). These three values
  * therefore prove that both backups belong to one history. The running checksum confirms that when the
- * backups are chained.
+ * backups are chained. No increment contains an erase record (#protocol/erasure), because the earlier backups
+ * of its chain would have the erased entries.
  */
 
 import { z } from 'zod';
@@ -23,6 +25,12 @@ import { checkedLine, parseCheckedLine } from '../disk/io/checked-line';
 const FORMAT = 'rlog-backup';
 /** Versions 1 and 2 have the same layout. They hold no streams, and version 1 has no snapshot. */
 const VERSION = 3;
+/**
+ * The version of a backup whose log has an erase record. Release 0.10.0 would take the restarted checksums for
+ * damage. Other backups keep `VERSION`, so that it can still restore them.
+ */
+const ERASED_VERSION = 4;
+const KNOWN_VERSIONS: readonly unknown[] = [1, 2, VERSION, ERASED_VERSION];
 
 /** The media type of the response to `GET /backup`. */
 export const BACKUP_MEDIA_TYPE = 'application/octet-stream';
@@ -69,6 +77,11 @@ export interface BackupHeader {
    * `first` were only consumers' positions and fences. It is present only together with `first`.
    */
   readonly lastInput?: number;
+  /**
+   * The newest erase record up to `last`, and the seq of the last entry before it. It is absent if there is
+   * none. An earlier backup of this log that ends before that record may still have the erased entries.
+   */
+  readonly erasure?: Pick<BackupPosition, 'index' | 'seq'>;
   /** The position at which the backup ends. That is the node's commit index, or `after` if that is higher. */
   readonly last: Pick<BackupPosition, 'index' | 'seq' | 'epoch'>;
 }
@@ -80,9 +93,9 @@ export interface BackupEnd {
   readonly end: BackupPosition;
 }
 
-/** The trailer of an unusable backup, whose records were dropped before they were copied. */
-interface Stopped {
-  readonly stopped: 'trimmed';
+/** The trailer of an unusable backup, whose records were dropped or erased before they were copied. */
+export interface Stopped {
+  readonly stopped: 'trimmed' | 'erased';
 }
 
 /**
@@ -97,11 +110,12 @@ const HEADER = z.object({
   snapshotBytes: COUNT.optional(),
   first: COUNT.optional(),
   lastInput: COUNT.optional(),
+  erasure: z.object({ index: COUNT, seq: COUNT }).optional(),
 });
 const END = z.union([z.object({ records: COUNT, entries: COUNT, end: POSITION }), z.object({ stopped: z.string() })]);
 
 export function encodeHeader(header: BackupHeader): Buffer {
-  return checkedLine({ format: FORMAT, version: VERSION, ...header });
+  return checkedLine({ format: FORMAT, version: header.erasure === undefined ? VERSION : ERASED_VERSION, ...header });
 }
 
 export function encodeEnd(end: BackupEnd | Stopped): Buffer {
@@ -120,7 +134,7 @@ export function decodeHeader(
   const read = parseCheckedLine(bytes.subarray(0, size));
   const { format, version, ...header } = Object(read?.value) as Record<string, unknown>;
   if (format !== FORMAT) return null;
-  if (version !== 1 && version !== 2 && version !== VERSION) return { version };
+  if (!KNOWN_VERSIONS.includes(version)) return { version };
   return HEADER.safeParse(header).success ? { header: header as unknown as BackupHeader, size } : null;
 }
 

@@ -84,7 +84,7 @@ export interface Restored {
   readonly erased?: Erased;
 }
 
-type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges' | 'members'>;
+type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges' | 'members' | 'hasErased'>;
 
 /**
  * The maximum age of a backup for which an erasure keeps the entries' ages. An operator normally takes the
@@ -156,7 +156,8 @@ async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise
   };
   const origin = { ...(restoredAt !== null && { restoredAt }), ...(!isRenamed && lineage) };
   const defaultMembers = isRenamed && !options.sameLog ? 'unstated' : 'former';
-  return { ...options, origin, keepsAges, members: options.alone ? 'none' : defaultMembers };
+  const hasErased = options.erasure !== undefined || header.erasure !== undefined;
+  return { ...options, origin, keepsAges, hasErased, members: options.alone ? 'none' : defaultMembers };
 }
 
 /**

@@ -1,18 +1,22 @@
 /**
  * Streams backups (format.ts) from a running node, for `GET /backup`. A backup has the records up to the
- * commit index at the time of the request. Committed records never change, so appends and other backups
- * continue meanwhile. Each backup holds one chunk in memory at a time.
+ * commit index at the time of the request. Appends and other backups continue meanwhile. Each backup holds
+ * one chunk in memory at a time.
  *
  * If the store has dropped the beginning of its log, a full backup starts with a snapshot of the dropped
  * records. While a backup reads the store, the node postpones further drops for a limited time. If records
  * are dropped before they are copied, the backup stops and says so in its trailer.
+ *
+ * Only an erasure changes committed records. A backup shows the log either before an erase record or with that
+ * record applied, and never a mixture. So none begins while the store is between these states. The node
+ * postpones an erasure like a drop, and a running backup stops if the erasure begins all the same.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { trimmedRange } from '#protocol/bookkeeping';
 import type { OutlineView } from '#protocol/log/outline';
 import { type FrameBytes, type LogStore, type SnapshotPiece, StorageError, TrimmedError } from '../log-store';
 import { repairingFault } from '../storage-fault';
-import { type BackupPosition, encodeEnd, encodeHeader } from './format';
+import { type BackupPosition, encodeEnd, encodeHeader, type Stopped } from './format';
 
 /** A chunk ends when its records exceed this many bytes, or when it has `CHUNK_RECORDS` records. */
 export const CHUNK_BYTES = 256 * 1024;
@@ -43,6 +47,8 @@ interface SourceParts {
      */
     readonly lastInput?: number;
   };
+  /** Returns whether this node may have fetched blanks, and not yet their erase record. A master omits it. */
+  readonly mayLackErasure?: () => boolean;
   readonly settings: { readonly nodeId: string; readonly logName: string };
   /** Restarts the node's role after a damaged record was found, because reopening the store repairs it. */
   readonly restart: (error: StorageError) => void;
@@ -60,8 +66,13 @@ type Since = Pick<BackupPosition, 'index' | 'epoch' | 'reign'>;
  * - `behind`: This log ends before the position after which the increment begins.
  * - `parted`: This log has another record at that position, so the previous backup is of another history.
  * - `trimmed`: Records after that position were dropped.
+ * - `erased`: An erase record follows that position, so the previous backups may have erased entries.
+ * - `erasing`: The store has not applied a committed erase record yet.
+ * - `catching-up`: This log may have blanks without their erase record.
  */
-export type Refusal = { readonly refused: 'nothing' | 'behind' | 'parted' | 'trimmed' };
+export interface Refusal {
+  readonly refused: 'nothing' | 'behind' | 'parted' | 'trimmed' | 'erased' | 'erasing' | 'catching-up';
+}
 
 /** A backup that has begun. */
 interface Begun {
@@ -77,6 +88,8 @@ interface ChunkParts {
   readonly after: BackupPosition;
   /** The index of the backup's last record. */
   readonly last: number;
+  /** Returns whether an erasure has changed the backup's part of the store since the backup began. */
+  readonly isOutdated: () => boolean;
 }
 
 export class BackupSource {
@@ -114,6 +127,9 @@ export class BackupSource {
     const from = since?.index ?? baseIndex;
     // An increment may begin beyond the commit index that this node knows. It then has no records.
     const last = Math.max(committed, from);
+    const refusal = asked === 'commit' ? null : this.erasureRefusal(since, last);
+    if (refusal !== null) return refusal;
+    const isOutdated = this.watchErasures(from);
     // `next` is the first record of the hole that the repair has not fetched yet.
     const rangeHasHole = store.damage.holes.some((hole) => hole.last > from && hole.next <= last);
     if (rangeHasHole) throw repairingFault(store.losses.join('; '));
@@ -121,7 +137,9 @@ export class BackupSource {
     const first = Math.min(firstVisible, seq + 1);
     // Retention can hide entries without a trim record. The header then has to name the trim point.
     const trimPoint = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
-    const about = { log, logName, node, madeAt: now.toISOString(), ...trimPoint };
+    const erasureIndex = outline.erasureAt(last);
+    const erasure = erasureIndex > 0 && { erasure: { index: erasureIndex, seq: outline.seqAt(erasureIndex) } };
+    const about = { log, logName, node, madeAt: now.toISOString(), ...trimPoint, ...erasure };
     try {
       const after = this.positionAt(from, await store.checksumAt(from));
       const snapshot = since === null && baseIndex > 0 ? await this.snapshotPiece(baseIndex, 0) : null;
@@ -129,28 +147,62 @@ export class BackupSource {
       const positions = { after, ...(snapshot !== null && { snapshotBytes }), last: { index, seq, epoch } };
       const bytes = snapshotBytes + Math.round((store.bytes * (last - from)) / Math.max(last - baseIndex, 1));
       const header = encodeHeader({ ...about, ...positions });
-      return { chunks: this.chunks({ header, snapshot, after, last }), bytes };
+      return { chunks: this.chunks({ header, snapshot, after, last, isOutdated }), bytes };
     } catch (error) {
-      // A drop has moved the base meanwhile, so start again from the new base.
+      // A drop has moved the base meanwhile, or an erasure was committed. The next try sees the new state.
       if (error instanceof TrimmedError) return this.begin(asked, now);
       throw error;
     }
   }
 
+  /** Returns why an erasure forbids a backup that ends with the record `last`, or null if none does. */
+  private erasureRefusal(since: Since | null, last: number): Refusal | null {
+    const { store, view, mayLackErasure } = this.parts;
+    const index = view.outline.erasureAt(Math.max(last, store.hardState.commit));
+    if (since !== null && since.index < index) return { refused: 'erased' };
+    // An increment has only records after the erase record, which that record does not change.
+    if (since === null && store.erasure.appliedIndex < index) return { refused: 'erasing' };
+    return mayLackErasure?.() === true ? { refused: 'catching-up' } : null;
+  }
+
+  /** Returns the `isOutdated` of a backup that begins now, after the record `from`. */
+  private watchErasures(from: number): () => boolean {
+    const { store, view } = this.parts;
+    const { rewriteCount } = store;
+    const { appliedIndex } = store.erasure;
+    return () =>
+      view.outline.erasureAt() > from &&
+      (store.rewriteCount !== rewriteCount || store.erasure.appliedIndex !== appliedIndex);
+  }
+
   private async *chunks(parts: ChunkParts): AsyncGenerator<Buffer> {
     this.reading += 1;
     try {
-      yield* this.copy(parts);
+      yield parts.header;
+      for await (const chunk of this.copy(parts)) {
+        if (parts.isOutdated()) throw new Error('an erasure has changed the log');
+        yield chunk;
+      }
     } catch (error) {
-      if (!(error instanceof TrimmedError)) throw error;
-      yield encodeEnd({ stopped: 'trimmed' });
+      const stopped = this.causeOf(error, parts);
+      if (stopped === null) throw error;
+      yield encodeEnd({ stopped });
     } finally {
       this.reading -= 1;
     }
   }
 
-  private async *copy({ header, snapshot, after, last }: ChunkParts): AsyncGenerator<Buffer> {
-    yield header;
+  /** Returns the reason for the trailer of a backup that has met this error, or null if the error is a fault. */
+  private causeOf(error: unknown, { after, isOutdated }: ChunkParts): Stopped['stopped'] | null {
+    if (isOutdated()) return 'erased';
+    if (!(error instanceof TrimmedError)) return null;
+    // A store whose base has not moved withholds its snapshot because of a committed erasure.
+    const { baseIndex, erasure } = this.parts.store;
+    return baseIndex <= after.index && erasure.isPending ? 'erased' : 'trimmed';
+  }
+
+  /** Yields all that follows the header. */
+  private async *copy({ snapshot, after, last }: ChunkParts): AsyncGenerator<Buffer> {
     for (let piece = snapshot; piece !== null;) {
       const { baseIndex, offset, size, bytes } = piece;
       yield Buffer.from(bytes);
@@ -179,7 +231,10 @@ export class BackupSource {
     yield encodeEnd({ records: last - after.index, entries: end.seq - after.seq, end });
   }
 
-  /** Reads a piece of the snapshot. Rejects with a `TrimmedError` if a drop has moved the base meanwhile. */
+  /**
+   * Reads a piece of the snapshot. Rejects with a `TrimmedError` if a drop has moved the base meanwhile, or if
+   * an erasure was committed.
+   */
   private async snapshotPiece(baseIndex: number, offset: number): Promise<SnapshotPiece> {
     const { store } = this.parts;
     const piece = await store.readSnapshot(baseIndex, offset);

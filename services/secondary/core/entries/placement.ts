@@ -44,6 +44,8 @@ export class Placement {
   duplicateEntries = 0;
   /** The highest commit index that a batch of the current epoch has carried. It may lie beyond this log. */
   heardCommit = 0;
+  /** Like `heardCommit`, but only of batches that ended below their commit index, as during a catch-up. */
+  catchUpCommit = 0;
   /** The highest index that was acked since the log became synced. */
   private acked = 0;
   private readonly log: ReplicaLog;
@@ -67,6 +69,7 @@ export class Placement {
     this.buffer.clear();
     this.acked = 0;
     this.heardCommit = 0;
+    this.catchUpCommit = 0;
   }
 
   /**
@@ -87,6 +90,8 @@ export class Placement {
   place(batch: Batch, out: SecondaryEffect[]): boolean {
     const { outline } = this.log;
     this.heardCommit = Math.max(this.heardCommit, batch.commit);
+    if (batch.commit > batch.prevIndex + batch.records.length)
+      this.catchUpCommit = Math.max(this.catchUpCommit, batch.commit);
     if (!this.matchesMaster || batch.prevIndex > outline.lastIndex) {
       this.buffer.put(batch);
       return false;

@@ -12,12 +12,16 @@ import { readSmallFile, replaceSmallFile } from '../io/small-file';
  * file is lowered first, because the store may then fetch originals from a slower node.
  */
 export async function recoverFinished(location: StoreLocation, outline: OutlineView, commit: number): Promise<number> {
-  const { fileSystem, directory } = location;
-  const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: ERASED }));
-  const { index = 0 } = (saved ?? {}) as { readonly index?: number };
+  const index = await readFinished(location);
   const finished = outline.erasureAt(Math.min(index, commit));
   if (finished < index) await saveFinished(location, finished);
   return finished;
+}
+
+/** Resolves with the index in the file, or with 0 if the file is missing or damaged. */
+export async function readFinished({ fileSystem, directory }: StoreLocation): Promise<number> {
+  const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: ERASED }));
+  return (saved as { readonly index?: number } | null)?.index ?? 0;
 }
 
 export function saveFinished({ fileSystem, directory }: StoreLocation, index: number): Promise<void> {

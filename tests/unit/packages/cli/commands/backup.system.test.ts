@@ -106,6 +106,48 @@ describe('rlog backup', () => {
     expect(await readdir(folder)).toEqual(['log.backup']);
   });
 
+  describe('after an erase record', () => {
+    beforeEach(async () => {
+      await run('backup', join(folder, 'earlier'));
+      for (const { backups } of [master, secondary]) {
+        const { store } = backups;
+        const source = Object.assign(new RecordSource(), { index: ENTRIES + 1, seq: ENTRIES, epoch: 1 });
+        await backups.append(source.eraseRecord({ seqs: [[1, 1]] }));
+        await store.saveHardState({ ...store.hardState, commit: store.durableIndex });
+      }
+    });
+
+    it('refuses an increment, and advises a full backup', async () => {
+      const { code, complaints } = await run('backup', file, '--since', join(folder, 'earlier'));
+      expect([code, await readdir(folder)]).toEqual([1, ['earlier']]);
+      expect(complaints).toMatch(/^rlog: entries were erased after .* take a full backup, without --since\n$/);
+    });
+
+    it('takes the backup from a node that has applied it', async () => {
+      await master.backups.store.erase();
+      expect(await run('backup', file)).toMatchObject({ code: 0, complaints: '' });
+      expect(await madeBy()).toBe('master');
+    });
+
+    it('waits until a node has applied it', async () => {
+      const begin = secondary.backups.begin.bind(secondary.backups);
+      jest.spyOn(secondary.backups, 'begin').mockImplementationOnce(async (...args) => {
+        const refusal = await begin(...args);
+        await secondary.backups.store.erase();
+        return refusal;
+      });
+      const { code, complaints } = await run('backup', file);
+      expect([code, await madeBy()]).toEqual([0, 'secondary-1']);
+      expect(complaints).toMatch(/^rlog: still waiting: the nodes are erasing entries.*\n$/);
+    });
+
+    it('says why it has no backup when its time is up', async () => {
+      const { code, complaints } = await run('backup', file, '--retry', '0');
+      expect([code, await readdir(folder)]).toEqual([1, ['earlier']]);
+      expect(complaints).toMatch(/^rlog: the nodes are erasing entries.*Nothing was written; rlog doctor/);
+    });
+  });
+
   it('ends with 4 when no node answers', async () => {
     for (const service of services) await service.stop();
     expect(await run('backup', file)).toMatchObject({

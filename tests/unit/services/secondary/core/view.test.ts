@@ -121,3 +121,13 @@ test('one line says who it is, whether the log is checked, and whether it consum
   node.adoptEpoch();
   expect(`${node.view}`).toMatch(/^s1 unchecked consuming e3 /);
 });
+
+test.each<[what: string, commit: number, now: number, mayLack: boolean]>([
+  ['a batch that ends below its commit index', LENGTH + 3, 0, true],
+  ['a batch that reaches its commit index', LENGTH + 2, 0, false],
+  ['the loss of its master', LENGTH + 3, 3_600_000, false],
+])('after %s, whether a node may have blanks without their erase record is known', (_, commit, now, mayLack) => {
+  const node = nodeThatIsOk();
+  node.deliver(1, batch(LENGTH, 2, { commit }));
+  expect(node.view.mayLackErasureAt(now)).toBe(mayLack);
+});
