@@ -111,6 +111,8 @@ const CALM_MS = 5_000;
 const BUSY_PAUSE_MS = 600;
 /** The probability that a converged run goes on to fill the disks. Runs with in-memory stores never do. */
 const FULL_DISKS_SHARE = 0.25;
+/** The time for which erasures are requested while the disks fill, and while the first trims free them. */
+const FULL_DISKS_ERASING_MS = 5_000;
 /** The probability that a converged run goes on with slow disks and links, if its profile allows that. */
 const SLOW_SHARE = 0.2;
 /** The bytes by which one request and some control records may exceed the master's in-flight limit. */
@@ -312,7 +314,7 @@ export class Simulation {
     clients.stop();
     this.streamClients.stop();
     this.trimmer.stop();
-    this.eraser.isActive = false;
+    this.eraser.stop();
     if (ledger.isGuaranteed) {
       yield* this.converge();
       if (profile.isPromotable && profile.hosts > 1) yield* this.loseHost();
@@ -395,9 +397,9 @@ export class Simulation {
     if (master === null || !random.chance(FULL_DISKS_SHARE)) return;
     this.hasFilledDisks = true;
     const kill = (node: string): void => nemesis.kill(node);
-    this.eraser.isActive = true;
+    if (this.profile.hasErasures === true) this.eraser.resumeFor(FULL_DISKS_ERASING_MS);
     yield* new FullDisks({ world, clients, trimmer, random, kill }).check(master);
-    this.eraser.isActive = false;
+    this.eraser.stop();
     yield* this.finishErasures();
     yield* this.until('L1: the logs become equal after the disks have room', () => this.isConverged());
     yield* this.until('L2: every client is answered after the disks have room', () => clients.open.size === 0);

@@ -46,12 +46,21 @@ function tamper(cluster: SimCluster, node: string, seq: number): void {
   cluster.start(node);
 }
 
-test('an idle log finishes within a second, and an absent member when it returns', () => {
+test.each([0, 500])('all nodes of an idle log save the commit of an erase record at once (%i ms on)', (ms) => {
+  const cluster = ready();
+  cluster.run(ms);
+  erase(cluster);
+  cluster.run(200);
+  const { lastIndex } = cluster.masterMachine.view.outline;
+  expect([...cluster.world.disks.values()].map(({ hardState }) => hardState.commit)).toEqual(Array(3).fill(lastIndex));
+});
+
+test('an absent member finishes when it returns', () => {
   const cluster = ready();
   cluster.kill(TWO);
   expect(erase(cluster)).toEqual({ outcome: 'done', index: cluster.masterMachine.view.outline.lastIndex });
-  cluster.run(1_000);
-  expect([unfinished(cluster), cluster.messages('master'), cluster.messages(ONE)]).toEqual([[TWO], ERASED, ERASED]);
+  untilOnly(cluster, TWO);
+  expect([cluster.messages('master'), cluster.messages(ONE)]).toEqual([ERASED, ERASED]);
   cluster.start(TWO);
   untilOnly(cluster);
   expect(cluster.messages(TWO)).toEqual(ERASED);

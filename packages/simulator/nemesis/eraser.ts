@@ -16,8 +16,7 @@ const REQUEST_RATE = 0.06;
 const NAMES = ['account-1', 'quiet-1', CONSUMER.input, CONSUMER.output, CONSUMER.name];
 
 export class Eraser {
-  /** Whether new erasures are requested. The polls continue either way. */
-  isActive = true;
+  private isActive = true;
 
   /** @param polled is called with each master at each poll */
   constructor(
@@ -34,6 +33,21 @@ export class Eraser {
       if (this.isActive && masters.length > 0 && random.chance(REQUEST_RATE)) this.erase(random.pick(masters));
       this.start();
     });
+  }
+
+  /** Ends the requests and the slowness of the disks. The polls continue. */
+  stop(): void {
+    this.isActive = false;
+    for (const { erasure } of this.world.disks.values()) erasure.stepRate = 1;
+  }
+
+  /**
+   * Requests erasures again for a limited time. A master serves no snapshot during an erasure, so endless ones
+   * could keep a member from catching up.
+   */
+  resumeFor(ms: number): void {
+    this.isActive = true;
+    this.world.timeline.after(ms, () => this.stop());
   }
 
   private erase(master: MasterProcess): void {

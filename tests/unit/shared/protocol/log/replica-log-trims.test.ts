@@ -7,14 +7,14 @@ import type { MessageOf } from '#protocol/wire/messages';
 const SENDER = { epoch: 2, reign: 'r2', log: 'r1' };
 const OPENED = { control: 'epoch', reign: 'r1', node: 'm', store: 's' } as const;
 
-/** `e`: an epoch record, `.`: an entry, a digit: a trim to that seq. */
+/** `e`: an epoch record, `.`: an entry, `x`: an erase record, a digit: a trim to that seq. */
 function outlineOf(text: string): LogOutline {
   const outline = new LogOutline();
   let epoch = 0;
   for (const each of text) {
     if (each === 'e') epoch += 1;
-    const trim = { control: 'trim', first: Number(each) } as const;
-    const control: Control | null = each === 'e' ? { ...OPENED, reign: `r${epoch}` } : each === '.' ? null : trim;
+    const other: Control = each === 'x' ? { control: 'erase', upTo: 1 } : { control: 'trim', first: Number(each) };
+    const control: Control | null = each === 'e' ? { ...OPENED, reign: `r${epoch}` } : each === '.' ? null : other;
     const seq = outline.lastSeq + (control === null ? 1 : 0);
     outline.append({ index: outline.lastIndex + 1, epoch, seq, control });
   }
@@ -115,6 +115,14 @@ describe('a fetch of what was dropped', () => {
     expect(answer(log, fetch(1, 0))).toMatchObject({ message: { type: 'trimmed', baseIndex: 3 } });
     expect(answer(log, fetch(3, 1))).toMatchObject({ message: { type: 'trimmed', baseIndex: 3 } });
     expect(answer(log, fetch(4, 1))).toMatchObject({ do: 'serve', header: { prevIndex: 3 } });
+  });
+
+  test('gets records before an erase record, but is told to skip their private checksums', () => {
+    const log = logOf('e...x.');
+    const searching = (from: number) => answer(log, { ...fetch(from, 1), withChecksum: true });
+    expect(answer(log, fetch(5, 1))).toMatchObject({ do: 'serve' });
+    expect(searching(5)).toMatchObject({ message: { type: 'trimmed', baseIndex: 4 } });
+    expect(searching(6)).toMatchObject({ do: 'serve', withChecksum: true });
   });
 
   test('is told first where the logs part', () => {
