@@ -127,6 +127,9 @@ export interface LogReader {
   /** A counter that rises with each read that the disk completes. See `LogStore.readCount`. */
   readonly readCount: number;
 
+  /** A counter that rises whenever an erasure replaces entries. See `LogStore.rewriteCount`. */
+  readonly rewriteCount: number;
+
   /** The names of the log's consumers. Some may be outdated, so callers check each name against `streams`. */
   readonly consumers: ConsumerNames;
 

@@ -65,6 +65,10 @@ export class StoreReader implements LogReader {
     return this.store.readCount;
   }
 
+  get rewriteCount(): number {
+    return this.store.rewriteCount;
+  }
+
   position(): ReaderPosition {
     return this.currentPosition();
   }

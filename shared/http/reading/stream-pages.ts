@@ -108,7 +108,7 @@ export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<
     return respondWithText(ctx, { status: 200, headers, text: Buffer.concat(pieces) });
   }
   setHeaders(ctx, [...headers, 'Content-Length', String(length)]);
-  respondInSlices(ctx, new ScansBody(body, JSON_ARRAY, { reader, read, mayContinue: isIntact }));
+  respondInSlices(ctx, new ScansBody(body, JSON_ARRAY, { reader, read, mayContinue: isIntact }, true));
 }
 
 function readPages(

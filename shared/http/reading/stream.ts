@@ -74,5 +74,5 @@ export async function entriesBody(
   const slice = isWhole ? asOneSlice(text) : null;
   if (slice !== null) return open === '' ? slice : Buffer.concat([Buffer.from(open), slice]);
   const length = isWhole ? open.length + (escapes ? escapeLineBreaks(text.bytes) : text.bytes).length : null;
-  return { slices: new ScansBody([{ open, scan, text }], format, sending), length };
+  return { slices: new ScansBody([{ open, scan, text }], format, sending, isWhole), length };
 }

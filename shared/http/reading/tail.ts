@@ -96,6 +96,8 @@ export class EntryTails {
   private head = 0;
   /** The number of truncations so far. If it changes during a read, the result of the read is discarded. */
   private truncations = 0;
+  /** The log's `rewriteCount` before the cached chunks and slices were read. */
+  private rewriteCount = 0;
 
   constructor(private readonly options: EntryTailsOptions) {
     this.slices = options.slices ?? new Slices(options.reader);
@@ -192,6 +194,7 @@ export class EntryTails {
    * entries, the slice.
    */
   private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ReadChunk> {
+    this.noticeRewrite();
     const { filter = null, fromVersion = null } = query;
     // A start time (`fromTime`) is searched only among the committed entries. The entries that were
     // uncommitted then, below the seq `early.below`, may still be too early, so their times are checked here.
@@ -260,6 +263,13 @@ export class EntryTails {
     for (const tail of this.tails) tail.recordTruncation({ before, head });
   }
 
+  /** Empties the caches after an erasure, because they would give its entries to the next tail. */
+  private noticeRewrite(): void {
+    const { rewriteCount } = this.options.reader;
+    if (rewriteCount !== this.rewriteCount) this.forgetReads();
+    this.rewriteCount = rewriteCount;
+  }
+
   private forget(tail: Tail): void {
     this.tails.delete(tail);
     tail.close();
@@ -291,6 +301,7 @@ export class EntryTails {
   }
 
   private keepAllAlive(): void {
+    this.noticeRewrite();
     for (const tail of this.tails) tail.comment(COMMENT);
   }
 

@@ -36,6 +36,7 @@ export class FakeLogReader implements LogReader {
   /** Ids by seq, where they are not `id-<seq>`. */
   readonly ids = new Map<number, string>();
   readonly readCount = 0;
+  rewriteCount = 0;
   readsBegun = 0;
   entriesRead = 0;
   /** Entries from this seq on have been lost. */

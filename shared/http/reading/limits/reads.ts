@@ -37,6 +37,8 @@ const MANY_HUNG_STEPS = 32;
  */
 const knownSockets = new WeakSet<Socket>();
 
+type Log = Disk & { readonly rewriteCount: number };
+
 interface ReadLimits {
   readonly readersMax: number;
 }
@@ -45,10 +47,10 @@ interface ReadLimits {
  * Creates the limits of a node: one set for `finite` responses, and one (`following`) for tails and backups.
  * A consumer's next event thus does not queue behind a burst of queries.
  */
-export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
+export function createReads(limits: ReadLimits, log: Log): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
   const readsOf = (stepsPerTicket: number): Reads =>
-    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, disk), arrivals);
+    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, log), arrivals, log);
   return { finite: readsOf(FINITE_STEPS_PER_TICKET), following: readsOf(1) };
 }
 
@@ -62,6 +64,7 @@ export class Reads {
     readonly stepsPerTicket: number,
     readonly queue: StepQueue,
     private readonly arrivals: { count: number },
+    readonly log: Log,
   ) {
     this.concurrency = new ConcurrencyLimit(limits.readersMax, 'reads are being sent');
   }
@@ -91,6 +94,11 @@ export class Reads {
  */
 export class Read {
   readonly outlet: Outlet;
+  /**
+   * The log's `rewriteCount` when the last step began. If it has risen since, an erasure may have replaced the
+   * entries that the step has read.
+   */
+  rewriteCount = 0;
   private readonly response: ServerResponse;
   private ticket: number;
   /** The number of steps that have used the current ticket. */
@@ -157,6 +165,7 @@ export class Read {
     }
     this.steps += 1;
     const step = queue.tryStart() ?? (await this.wait<Step>((wake) => queue.enqueue(this.ticket, wake)));
+    this.rewriteCount = this.reads.log.rewriteCount;
     let bytes = 0;
     try {
       const result = await work();

@@ -44,6 +44,8 @@ export interface Remainder extends Pick<EntryText, 'escapes'> {
   /** The CRC-32 of the bytes from `offset` on, taken from the entry that the store had verified. */
   readonly checksum: number;
   readonly trailer: string;
+  /** The log's `rewriteCount` before the entry was read. */
+  readonly rewriteCount: number;
 }
 
 export interface Sending {
@@ -81,7 +83,7 @@ export function asOneSlice({ bytes, escapes }: EntryText): Buffer | null {
 export async function sendText(text: EntryText, sending: Sending, options: TextOptions = {}): Promise<Sent> {
   const { bytes, ends } = text;
   const { aheadBytes = bytes.length, onSlice } = options;
-  const { outlet } = sending.read;
+  const { outlet, rewriteCount } = sending.read;
   const whole = asOneSlice(text);
   if (whole !== null) {
     outlet.write(whole);
@@ -101,15 +103,16 @@ export async function sendText(text: EntryText, sending: Sending, options: TextO
     const isSplit = ends[last] !== sent;
     onSlice?.(last + 1, isSplit);
     if (sent < bytes.length && (await outlet.isPrompt(aheadBytes)) && sending.mayContinue()) continue;
-    const remainder = isSplit ? remainderOf(text, last, sent) : null;
+    const remainder = isSplit ? { ...remainderOf(text, last, sent), rewriteCount } : null;
     text.release?.();
     return { count: last + 1, remainder };
   }
 }
 
 /**
- * Sends the remainder of an entry. Rejects, without sending the last slice, if the entry is gone or does not
- * match its checksum. The caller must then break the response, so that the entry does not look complete.
+ * Sends the remainder of an entry. Rejects, without sending the last slice, if the entry is gone, may have
+ * been erased, or does not match its checksum. The caller must then break the response, so that the entry does
+ * not look complete.
  */
 export async function sendRemainder(remainder: Remainder, sending: Sending): Promise<void> {
   const progress = { offset: remainder.offset, checksum: 0 };
@@ -120,17 +123,20 @@ export async function sendRemainder(remainder: Remainder, sending: Sending): Pro
 }
 
 async function sendNextSlice(
-  { seq, length, checksum, trailer, escapes }: Remainder,
+  { seq, length, checksum, trailer, escapes, rewriteCount }: Remainder,
   progress: { offset: number; checksum: number },
   { reader, read, mayContinue }: Sending,
 ): Promise<void> {
   const { offset } = progress;
   const { sliceBytes } = read.outlet;
   const wanted = Math.min(sliceBytes - TRAILER_BYTES_MAX, length - offset);
+  // A blank is shorter than its original, so the offset could lie in the entries that follow it.
+  const isRewritten = (): boolean => reader.rewriteCount !== rewriteCount;
   const bytes = await read.step(
-    () => reader.readSlice(seq, offset, wanted),
+    async () => (isRewritten() ? null : reader.readSlice(seq, offset, wanted)),
     () => wanted,
   );
+  if (isRewritten()) throw new Error(`entry ${seq} may have been erased while it was sent`);
   if (bytes === null || !mayContinue()) throw new Error(`entry ${seq} was trimmed or truncated while it was sent`);
   const isLastRead = offset + bytes.length === length;
   const { slice, end } = cutSlice(bytes, { from: 0, sliceBytes }, escapes, (limit) =>
@@ -189,7 +195,7 @@ function characterStart(bytes: Buffer, at: number): number {
   return start;
 }
 
-function remainderOf(text: EntryText, at: number, sent: number): Remainder {
+function remainderOf(text: EntryText, at: number, sent: number): Omit<Remainder, 'rewriteCount'> {
   const { bytes, trailerBytes, escapes } = text;
   const start = text.starts[at] as number;
   const end = (text.ends[at] as number) - trailerBytes;

@@ -35,12 +35,21 @@ export interface BodyPart {
  * that ended early would look complete, and an array that continued would mix two histories.
  */
 export class ScansBody implements SlicedBody {
-  /** @param parts belong to the body, which changes them. The caller must not keep their texts. */
+  /** The log's `rewriteCount` before the texts were read, or null if the response has announced no length. */
+  private readonly measuredAt: number | null;
+
+  /**
+   * @param parts belong to the body, which changes them. The caller must not keep their texts.
+   * @param hasLength whether the response announces the size of these texts, which an erasure would change
+   */
   constructor(
     private readonly parts: readonly BodyPart[],
     private readonly framing: Framing,
     private readonly sending: Sending,
-  ) {}
+    hasLength: boolean,
+  ) {
+    this.measuredAt = hasLength ? sending.read.rewriteCount : null;
+  }
 
   async send(): Promise<void> {
     const { read } = this.sending;
@@ -81,6 +90,8 @@ export class ScansBody implements SlicedBody {
     const text = await readText(scan, this.framing, { reader, read });
     const seq = scan.order === 'asc' ? scan.from : scan.to;
     if (!mayContinue()) throw new Error(`the log was truncated while the entries from ${seq} on were sent`);
+    if (this.measuredAt !== null && this.measuredAt !== reader.rewriteCount)
+      throw new Error(`the entries from ${seq} on may have been erased after their length was sent`);
     if (text === null) throw new Error(`entry ${seq} is not visible any more`);
     return text;
   }

@@ -170,6 +170,14 @@ describe.each([
     expect(await brokenResponse(path, accept)).not.toMatch(/END|yyy/);
   });
 
+  test('after an erasure between two slices, and no byte of a neighbour is sent', async () => {
+    log.append(large('y'));
+    const readSlice = jest.spyOn(log.store, 'readSlice');
+    betweenSlices(() => jest.spyOn(log.reader, 'rewriteCount', 'get').mockReturnValue(1));
+    expect(await brokenResponse(path, accept)).not.toMatch(/END|yyy/);
+    expect(readSlice).not.toHaveBeenCalled();
+  });
+
   test('if an earlier slice was damaged, and the store is made to verify the entry', async () => {
     const readSlice = log.store.readSlice.bind(log.store);
     jest.spyOn(log.store, 'readSlice').mockImplementationOnce(async (...args) => {
@@ -193,6 +201,26 @@ test.each([
     log.trim(2_002);
   });
   expect(await brokenResponse(path, ARRAY)).not.toContain('}]');
+});
+
+describe('an erasure between two slices of small entries', () => {
+  const eraseSoon = (count) => {
+    log.append(...Array(count).fill({ stream: 'a', message: 'x'.repeat(1_000) }));
+    setPrompt(false);
+    betweenSlices(() => jest.spyOn(log.reader, 'rewriteCount', 'get').mockReturnValue(1));
+  };
+
+  test.each(['/messages', '/stream-pages?committed=true&stream=a'])('breaks %s, whose length is sent', async (path) => {
+    eraseSoon(100);
+    const text = await brokenResponse(path, ARRAY);
+    expect(text).toMatch(/content-length/i);
+    expect(text).not.toContain('"seq":100,');
+  });
+
+  test('does not break a response without a length', async () => {
+    eraseSoon(1_000);
+    expect((await service.ask({ path: '/messages' })).json()).toHaveLength(1_000);
+  });
 });
 
 test('concurrent filtered tails reuse buffers, and each gets its own entries', async () => {
