@@ -194,7 +194,8 @@ class Store implements RlogEventStore {
       count > 0 ? this.client.read({ stream, ...range, linearizable: true, timeoutMs: this.timeoutMs }) : [];
     let reached = first - 1;
     for await (const event of eventsOf<Stored>(stream, entries)) {
-      onEvent(upcastRecordedMessage(event, schema?.versioning));
+      // An erased entry is no event, but still has its version.
+      if (event !== null) onEvent(upcastRecordedMessage(event, schema?.versioning));
       reached += 1;
     }
     const received = reached - first + 1;
@@ -225,14 +226,13 @@ class Store implements RlogEventStore {
 }
 
 /**
- * Yields the events of a read. The client's errors for trimmed and erased entries advise the use of
- * `fromVersion` and of an entry's headers. Emmett's API offers neither, so these errors get advice that its
- * users can follow.
+ * Yields the event of each entry of a read, or null for a blank entry. The client's error for trimmed entries
+ * advises the use of `fromVersion`. Emmett's API lacks that, so the error gets advice that its users can follow.
  */
 async function* eventsOf<Stored extends Event>(
   stream: string,
   entries: AsyncIterable<Entry> | readonly Entry[],
-): AsyncGenerator<ReadEvent<Stored, Metadata>, void> {
+): AsyncGenerator<ReadEvent<Stored, Metadata> | null, void> {
   try {
     for await (const entry of entries) yield eventUnlessErased<Stored>(entry);
   } catch (error) {
@@ -250,15 +250,13 @@ function rethrowPlain(error: unknown): never {
   throw failure?.unconfirmed ? copyOf(failure, withoutAdvice(failure)) : error;
 }
 
-/** Converts an entry as `toEmmettEvent` does, and adds the advice to the error for an erased entry. */
-function eventUnlessErased<Stored extends Event>(entry: Entry): ReadEvent<Stored, Metadata> {
+/** Converts an entry as `toEmmettEvent` does, but returns null for a blank entry. */
+function eventUnlessErased<Stored extends Event>(entry: Entry): ReadEvent<Stored, Metadata> | null {
   try {
     return toEmmettEvent<Stored>(entry);
   } catch (error) {
-    const invalid = error as InvalidValueError;
-    if (invalid.reason !== 'erased') throw error;
-    const remedy = 'get the entries from client.read({ stream }), and pass those that are not erased to toEmmettEvent';
-    throw copyOf(invalid, `${invalid.message}. The store cannot skip it: ${remedy}`);
+    if ((error as InvalidValueError).reason === 'erased') return null;
+    throw error;
   }
 }
 

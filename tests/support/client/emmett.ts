@@ -146,12 +146,20 @@ export function emmett(target: Target) {
     ]);
   });
 
-  it('says that an entry was erased, as a typed view does', async () => {
-    const [stream, headers] = ['erased', { 'rlog-erased': 'true' }];
-    const { seq } = await target.log.append('', { stream, type: 'Added', headers, w: 'majority' });
-    await expect(store().readStream(stream)).rejects.toThrow(`entry ${seq} was erased`);
-    const [entry] = await all(target.log.json().read({ stream, linearizable: true }));
-    expect(() => entry.value).toThrow(`entry ${seq} was erased`);
+  it('skips erased entries, and counts their versions', async () => {
+    const stream = 'erased';
+    const blank = { stream, type: 'Added', headers: { 'rlog-erased': 'true' }, message: '' };
+    await target.log.appendMany([blank, { stream, type: 'Added', message: '{"n":2}' }, blank], { w: 'majority' });
+    expect(await store().readStream(stream)).toMatchObject({
+      currentStreamVersion: 3n,
+      streamExists: true,
+      events: [{ data: { n: 2 }, metadata: { streamPosition: 2n } }],
+    });
+    const folded = await store().aggregateStream(stream, { initialState: () => 0, evolve: (sum) => sum + 1 });
+    expect(folded).toEqual({ state: 1, currentStreamVersion: 3n, streamExists: true });
+    const next = [{ type: 'Added', data: {} }];
+    const appended = await store().appendToStream(stream, next, { expectedStreamVersion: 3n });
+    expect(appended.nextExpectedStreamVersion).toBe(4n);
   });
 
   it.each([{}, { 'rlog-erased': 'true' }])('quotes no message that is not JSON (headers %j)', async (headers) => {
