@@ -52,6 +52,8 @@ export interface Faults {
 
 interface StorageView {
   readonly logBytes: number;
+  /** This number changes whenever an erasure replaces entries. It is absent before the first time. */
+  readonly rewrites?: number;
   /** The free space on the node's disk and its setting `DISK_FREE_MIN`, or null if the log is in memory. */
   readonly disk: { readonly freeBytes: number | null; readonly freeBytesMin: number } | null;
 }

@@ -21,7 +21,7 @@ export class NodeFacts {
 
   constructor(
     private readonly settings: NodeSettings,
-    private readonly store: Pick<LogStore, 'kind' | 'bytes'>,
+    private readonly store: Pick<LogStore, 'kind' | 'bytes' | 'rewriteCount'>,
   ) {
     this.management = managementOf(settings.broker);
   }
@@ -29,9 +29,10 @@ export class NodeFacts {
   read(format: number | null): { readonly setup: ReportedSetup; readonly storage: ReportedStorage } {
     const { logName, promotable, diskFreeBytesMin: freeBytesMin } = this.settings;
     const disk = this.store.kind === 'disk' ? { freeBytes: this.freeBytes(), freeBytesMin } : null;
+    const { bytes: logBytes, rewriteCount: rewrites } = this.store;
     return {
       setup: { version: VERSION, format, logName, promotable, management: this.management },
-      storage: { logBytes: this.store.bytes, disk },
+      storage: { logBytes, ...(rewrites > 0 && { rewrites }), disk },
     };
   }
 

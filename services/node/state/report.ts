@@ -34,6 +34,7 @@ const SETUP = z.strictObject({
 
 const STORAGE = z.strictObject({
   logBytes: WHOLE,
+  rewrites: WHOLE.exactOptional().describe('It changes whenever an erasure replaces entries; omitted: 0.'),
   disk: z
     .strictObject({
       freeBytes: WHOLE.nullable().describe('Null without a recent measurement; a request starts one.'),

@@ -2,8 +2,8 @@
  * Caches the entries that the lanes show. Entries are fetched on demand and in chunks, so that moving the
  * pointer over neighbouring cells costs one request. At most one request per chunk is in flight.
  *
- * A node's chunks become invalid when the node truncates its log. An uncommitted entry can be replaced, so a
- * chunk with such entries also becomes invalid when the node's epoch changes.
+ * A node's chunks become invalid when the node truncates its log or erases entries. An uncommitted entry can be
+ * replaced, so a chunk with such entries also becomes invalid when the node's epoch changes.
  */
 import { type ClusterSource, type Entry, Refusal } from '#console/model/source';
 import type { NodeView } from '#console/model/view';
@@ -23,7 +23,7 @@ interface Chunk {
   readonly size: number;
 }
 
-type Node = Pick<NodeView, 'id' | 'epoch' | 'commit' | 'applied'> & Partial<Pick<NodeView, 'truncated'>>;
+type Node = Pick<NodeView, 'id' | 'epoch' | 'commit' | 'applied'> & Partial<Pick<NodeView, 'truncated' | 'storage'>>;
 
 export class EntryCache {
   /** The chunks by node and first seq, oldest first. */
@@ -50,6 +50,7 @@ export class EntryCache {
     const isValid =
       chunk !== undefined &&
       isSameTruncation(chunk.node, node) &&
+      chunk.node.storage?.rewrites === node.storage?.rewrites &&
       (chunk.isCommitted || chunk.node.epoch === node.epoch);
     const entry = isValid ? chunk.entries.find((each) => each.seq === seq) : undefined;
     // If a valid chunk lacks the entry, another fetch is useless until the node's log has changed.

@@ -3,6 +3,7 @@
  * entry's history since the master received it.
  */
 
+import { isErased } from '#console/model/log-reader';
 import { capitalLabel } from '#console/model/node-label';
 import { sliceWhole } from '#console/model/text';
 import type { ClusterView, NodeView } from '#console/model/view';
@@ -64,6 +65,7 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
           <span class="quiet">
             {' '}
             · epoch {count(entry.epoch)} · {timestamp(entry.ts)} · id <bdi class="inspector-id">{entry.id}</bdi>
+            {isErased(entry) && ' · erased'}
           </span>
         )}
       </p>

@@ -20,7 +20,7 @@ interface Read<Value> {
   readonly node: NodeView;
   /**
    * The values that identify the data to read. A change discards the result at once and starts a new read. So
-   * does a change of the log, the node or its epoch, or a truncation of the node's log.
+   * does a change of the log, the node or its epoch, and a truncation or an erasure at the node.
    */
   readonly subject: readonly unknown[];
   /** A change of this value repeats the read at the next check. The old result stays until it is replaced. */
@@ -52,7 +52,7 @@ export function readerOf(source: ClusterSource, node: NodeView, signal: AbortSig
 export function useRead<Value>(read: Read<Value>): Result<Value> {
   const { source, view } = useConsole();
   const { node, subject, start, isCancelled } = read;
-  const key = JSON.stringify([view.value?.log, node.id, node.epoch, node.truncated, subject]);
+  const key = JSON.stringify([view.value?.log, node.id, node.epoch, node.truncated, node.storage?.rewrites, subject]);
   const [result, setResult] = useState<Result<Value> & { readonly key: string }>();
   const latest = useRef(read);
   latest.current = read;

@@ -74,3 +74,14 @@ test('long messages push the oldest ones out', async () => {
   expect(cache.get(NODE, 1)).toBeUndefined();
   expect(asked).toEqual([1, 33, 1]);
 });
+
+test('a committed entry is fetched again once its node has erased entries', async () => {
+  const messages = ['secret', ''];
+  const { cache } = cacheOf((from) => [entry(from, messages.shift())]);
+  cache.get(NODE, 1);
+  await answered();
+  const erased = { ...NODE, storage: { logBytes: 1, disk: null, rewrites: 1 } };
+  expect([cache.get(NODE, 1)?.message, cache.get(erased, 1)]).toEqual(['secret', undefined]);
+  await answered();
+  expect(cache.get(erased, 1)?.message).toBe('');
+});
