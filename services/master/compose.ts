@@ -12,6 +12,7 @@ import { StorageError } from '#storage/log-store';
 import type { MasterSettings } from './config';
 import type { LeaderStatus } from './core/election-view';
 import type { Transfer } from './core/events';
+import { erasureFactsOf } from './erasure/facts';
 import { exposureNow } from './metrics/exposure-now';
 import { masterReadings } from './metrics/readings';
 import { createAppendQueue, createParts, type MasterParts } from './parts';
@@ -43,6 +44,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     node: context.settings.nodeId,
     reader,
     backups,
+    erasureFacts: erasureFactsOf({ ...context, view, standbys: broker.standbys }),
     start: (httpUrl) => driver.start(httpUrl),
     release: (why) => driver.release(why),
     stop: () => driver.stop(),

@@ -23,6 +23,7 @@ import type {
 import type { Exposure } from './core/members/exposure';
 import type { WhatIf } from './core/members/what-if';
 import type { Refused } from './core/refusals';
+import type { ErasureFacts } from './erasure/facts';
 import type { Biography } from './history/entry-history';
 import type { LeaseTable } from './leases/lease-table';
 import type { Scheduler, Task } from './requests/scheduler';
@@ -38,6 +39,7 @@ export interface MasterPort {
   readonly node: string;
   readonly reader: LogReader;
   readonly backups: BackupSource;
+  readonly erasureFacts: ErasureFacts;
   /**
    * Appends the units of one request in order. They are given as *runs*: consecutive units with the same
    * parameters. Each unit succeeds or fails on its own, and `listener` receives the outcomes. The method

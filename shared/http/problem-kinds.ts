@@ -94,6 +94,30 @@ export const PROBLEM_KINDS = {
       'The log is trimmed to "first", but the nodes in "nodes" have not confirmed that the bytes are gone: they are down or behind.',
     remedy: 'They purge by themselves once they can. Repeat the request to confirm it.',
   },
+  nothingSelected: {
+    name: 'nothing-selected',
+    status: 409,
+    title: 'The selection matches no entry',
+    meaning: 'A stream, a prefix or the headers of an erasure match no entry, not even an erased one.',
+    remedy: 'Check the spelling. With "before", a selection need not match.',
+  },
+  notErasable: {
+    name: 'not-erasable',
+    status: 409,
+    title: 'The entries cannot be erased',
+    meaning:
+      'The list does not fit this log, the selection exceeds a limit, or a member differs or does not support erasures.',
+    stored: 'If the obstacle arose during the request, some notices may be appended and some entries erased.',
+    remedy: 'See "detail". Repeating the request is safe.',
+  },
+  erasureUnfinished: {
+    name: 'erasure-unfinished',
+    status: 504,
+    title: 'Some members have not finished the erasure',
+    meaning: 'The members in "unfinished" may still have the data: they are at work, down or blocked.',
+    stored: 'The erasure is committed, and every member carries it out by itself.',
+    remedy: 'Wait at GET /log/erase?timeoutMs=…, or repeat the request.',
+  },
   methodNotAllowed: {
     name: 'method-not-allowed',
     status: 405,

@@ -45,3 +45,9 @@ export const REORDER_BYTES_MAX = 16 * 1024 * 1024;
  * byte as six (`\u0000`). Even then, a mebibyte of `MESSAGE_BYTES_MAX` is left for the rest of the batch.
  */
 export const ENTRY_BYTES_LIMIT = 2.5 * 1024 * 1024;
+
+/** The most streams and prefixes of one request to erase. Together they always fit into one erase record. */
+export const ERASE_STREAMS_MAX = 400;
+export const ERASE_PREFIXES_MAX = 32;
+/** The most entries in the list of one request to erase. Parsing more would delay the master's appends. */
+export const ERASE_LIST_MAX = 100_000;

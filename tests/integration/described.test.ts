@@ -103,6 +103,16 @@ const ASKED: Readonly<Record<string, readonly Asked[]>> = {
     { method: 'DELETE', path: '/leases/mailer?holder=a' },
     { method: 'DELETE', path: '/leases/mailer' },
   ],
+  'POST /log/erase': [
+    sent('POST', '/messages', { message: 'secret', stream: 'erased' }),
+    sent('POST', '/log/erase', { stream: 'erased', dryRun: true }),
+    sent('POST', '/log/erase', { stream: 'erased', notice: false, timeoutMs: 0 }),
+    sent('POST', '/log/erase', { stream: 'erased', notice: false }),
+    sent('POST', '/log/erase', { stream: 'none', notice: false }),
+    sent('POST', '/log/erase', { list: [{ seq: 1, id: 'none' }], notice: false }),
+    sent('POST', '/log/erase', { prefix: '' }),
+  ],
+  'GET /log/erase': [{ path: '/log/erase' }, { path: '/log/erase?index=1000' }],
   // Only now every member is known to understand it.
   'POST /log/trim': [
     sent('POST', '/log/trim', { before: 3 }),

@@ -26,6 +26,7 @@ import type { MasterPort } from '../ports';
 import { BusyPeriod } from './append/busy-period';
 import { addAppendRoute } from './append/route';
 import { commitObstacleOf, confirmQuery, confirmRead } from './confirm-read';
+import { addEraseRoutes } from './erase-routes';
 import { addHistoryRoute } from './history-route';
 import { addLeaseRoutes, isConsumerActive } from './lease-routes';
 import { addMemberRoutes } from './member-routes';
@@ -95,6 +96,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addWhatIfRoute(router, master);
   addLeaseRoutes(router, master, { bytesMax: bodyBytesMax, stalledMs });
   addTrimRoute(router, { master, waits, bounds: { bytesMax: bodyBytesMax, stalledMs } });
+  addEraseRoutes(router, { master, waits, waitMsMax, stopping, bounds: { bytesMax: bodyBytesMax, stalledMs } });
   addMemberRoutes(router, { master, logName, waits, bounds: { bytesMax: bodyBytesMax, stalledMs } });
   const operations = () => operationsOf(logName);
   addConsoleRoutes(router, { self: master.node, report: () => master.report(), stopping, ...settings });

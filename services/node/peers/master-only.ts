@@ -5,8 +5,8 @@ import { booleanParameter, queryIn } from '#http/query';
 
 /** The master's routes, by method. */
 export const MASTER_ROUTES = {
-  get: ['/members', '/members/:id', '/messages/:seq/replication', '/messages/:seq/history'],
-  post: ['/messages', '/members', '/members/force', '/members/transfer', '/log/trim'],
+  get: ['/members', '/members/:id', '/messages/:seq/replication', '/messages/:seq/history', '/log/erase'],
+  post: ['/messages', '/members', '/members/force', '/members/transfer', '/log/trim', '/log/erase'],
   put: ['/leases/:name'],
   delete: ['/members/:id', '/leases/:name'],
 } as const;

@@ -40,12 +40,13 @@ export function readJsonBytes(request: IncomingMessage, bounds: BodyBounds): Pro
   return Promise.resolve({ problem: unsupported });
 }
 
-export function parseJsonBody(bytes: Buffer): JsonBody {
+/** @param membersMax replaces the usual limit on the body's members and elements */
+export function parseJsonBody(bytes: Buffer, membersMax?: number): JsonBody {
   if (bytes.length === 0) return invalidBody('empty');
   if (!isUtf8(bytes)) return invalidBody('not UTF-8');
   const text = textOf(bytes);
   try {
-    return { value: parseBoundedJson(text) };
+    return { value: parseBoundedJson(text, membersMax) };
   } catch (error) {
     return unparsedBody(text, error);
   }

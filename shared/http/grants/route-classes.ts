@@ -38,6 +38,7 @@ const CLASSES: Readonly<Record<string, RouteClass>> = {
 
   'GET /backup': 'whole-log',
   'GET /faults': 'whole-log',
+  'GET /log/erase': 'whole-log',
   'GET /members': 'whole-log',
   'GET /members/:id': 'whole-log',
   'GET /members/force': 'whole-log',
@@ -46,6 +47,7 @@ const CLASSES: Readonly<Record<string, RouteClass>> = {
   'GET /state': 'whole-log',
 
   'PUT /faults': 'operator',
+  'POST /log/erase': 'operator',
   'POST /log/trim': 'operator',
   'POST /members': 'operator',
   'POST /members/force': 'operator',

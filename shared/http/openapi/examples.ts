@@ -65,10 +65,12 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     name: 'Maintenance',
-    description: 'Backups and trims.',
+    description: 'Backups, trims and erasures.',
     examples: {
       'GET /backup': {},
       'POST /log/trim': { json: { before: 1 } },
+      'POST /log/erase': { json: { stream: 'greetings', notice: 'forgotten', dryRun: true } },
+      'GET /log/erase': {},
     },
   },
   {

@@ -5,6 +5,7 @@
  */
 import { z } from 'zod';
 import { PROBLEM_KINDS, PROBLEM_ROWS } from '../problem-kinds';
+import { ERASURE_COUNT_FIELDS, ERASURE_STATE_FIELDS } from './erasure-fields';
 import { ACKS, MISSING_NODE, WHOLE } from './schemas';
 
 const LINES = z.array(z.int().min(1)).optional().describe('The affected line numbers, from 1.');
@@ -47,6 +48,8 @@ const EXTRA_FIELDS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawSha
   },
   notPurged: { first: WHOLE, nodes: z.array(z.string()) },
   notTrimmable: { commit: WHOLE.optional(), nodes: z.array(z.string()).optional() },
+  notErasable: { nodes: z.array(z.string()).optional() },
+  erasureUnfinished: { ...z.object(ERASURE_COUNT_FIELDS).partial().shape, ...ERASURE_STATE_FIELDS },
   idConflict: {
     seq: WHOLE.optional(),
     lines: LINES,

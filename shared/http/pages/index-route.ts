@@ -38,11 +38,14 @@ interface Link {
   readonly summary: string;
 }
 
-/** Returns a link for each GET route that needs no path or query parameter, except for `/` itself. */
+/** The page itself gets no link, and neither does a wait, whose answer can be an error on a healthy log. */
+const UNLINKED = ['/', '/log/erase'];
+
+/** Returns a link for each other GET route that needs no path or query parameter. */
 function linksOf({ stack }: Router, operations: Operations): readonly Link[] {
   return stack.flatMap(({ methods, paramNames, path: template }) => {
     const path = String(template);
-    if (!methods.includes('GET') || paramNames.length > 0 || path === '/') return [];
+    if (!methods.includes('GET') || paramNames.length > 0 || UNLINKED.includes(path)) return [];
     const { summary = '', query } = operations[`GET ${path}`] ?? {};
     const needsParameter = query?.safeParse({}).success === false;
     return needsParameter ? [] : [{ name: path.slice(1).replace(/\.[a-z]+$/, ''), path, summary }];

@@ -4,6 +4,7 @@ import type { MasterBrokerEvents } from '#master/broker/master-broker';
 export class MasterBroker {
   readonly sizes = { limit: { knownBytes: Number.MAX_SAFE_INTEGER, isKnown: () => true } };
   readonly warnings = [];
+  readonly standbys = { names: [] };
 
   constructor(
     _options: unknown,

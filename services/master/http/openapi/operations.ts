@@ -9,12 +9,15 @@ import { READ_HEADERS, SEQ_PATH } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
 import { HOLDS_QUERY } from '#http/reading/query';
+import { ERASE } from '#master/erasure/request';
+import { ERASED, ERASURE_STATE } from '#master/erasure/schemas';
 import { MASTER_HEALTH, MEMBER } from '#master/status/health-schema';
 import { APPEND_OPERATION, BAD_BODY, REFUSALS } from '#node/append/operation';
 import { REPLICATION_QUERY } from '#node/append/wait-query';
 import { BACKUP_OPERATIONS } from '#node/backup/operations';
 import { PEER_OPERATIONS } from '#node/peers/operations';
 import { STATE_OPERATIONS } from '#node/state/operations';
+import { ERASURE_QUERY } from '../erase-routes';
 import { LEASE, RELEASE_QUERY } from '../lease-routes';
 import { ADMIT, forceBody, TRANSFER } from '../member-routes';
 import { TRIM } from '../trim-route';
@@ -37,6 +40,7 @@ export function masterOperations(logName: string): Operations {
     ...STATE_OPERATIONS,
     ...PEER_OPERATIONS,
     ...APPENDING,
+    ...ERASING,
     ...LEASES,
     ...MEMBERS,
     ...forcing(logName),
@@ -89,6 +93,38 @@ const APPENDING: Operations = {
   'GET /health': {
     summary: 'The state of the log, as this node sees it',
     responses: { 200: jsonResponse('Returned in every state.', MASTER_HEALTH) },
+  },
+};
+
+const ERASURE_PROBLEMS = [
+  PROBLEM_KINDS.erasureUnfinished,
+  PROBLEM_KINDS.otherHistory,
+  PROBLEM_KINDS.notMaster,
+  ...REFUSALS,
+];
+
+const ERASING: Operations = {
+  'POST /log/erase': {
+    summary: 'Erase entries',
+    description:
+      'Blanks the messages and headers of the selected entries on all members. There is no undo; ids, types and stream names stay. Answered once every member has finished, or with `erasure-unfinished` after `timeoutMs` (50 s). Repeating the request is safe.',
+    body: { 'application/json': ERASE },
+    responses: { 200: jsonResponse('No member has the data. With `dryRun`: the count.', ERASED) },
+    problems: [
+      PROBLEM_KINDS.nothingSelected,
+      PROBLEM_KINDS.notErasable,
+      PROBLEM_KINDS.notReady,
+      ...BAD_BODY,
+      ...ERASURE_PROBLEMS,
+    ],
+  },
+  'GET /log/erase': {
+    summary: 'Wait for the erasures',
+    description:
+      'Answered once every member has finished all erasures, or with `erasure-unfinished` after `timeoutMs`.',
+    query: ERASURE_QUERY,
+    responses: { 200: jsonResponse('No member has erased data.', ERASURE_STATE) },
+    problems: ERASURE_PROBLEMS,
   },
 };
 
