@@ -23,6 +23,7 @@ import { PAUSE, RESUME, START, STOP } from './commands/control';
 import { DOCTOR } from './commands/doctor';
 import { GET, LIST, TAIL } from './commands/entries';
 import { AWAIT, HISTORY } from './commands/entry';
+import { ERASE } from './commands/erase';
 import { EXPORT } from './commands/export';
 import { FAULTS } from './commands/faults';
 import { FORCE } from './commands/force';
@@ -60,7 +61,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Command>>>> = {
   'Try failures': { stop: STOP, start: START, pause: PAUSE, resume: RESUME, faults: FAULTS },
   'Set up your shell': { context: CONTEXT, completion: completionOf(() => [...PROGRAMS, ...COMMANDS]) },
   Administer: { members: MEMBERS, backup: BACKUP, restore: RESTORE, bench: BENCH },
-  'Dangerous (cannot be undone)': { begin: BEGIN, trim: TRIM, force: FORCE },
+  'Dangerous (cannot be undone)': { begin: BEGIN, trim: TRIM, erase: ERASE, force: FORCE },
 };
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map(Object.values(GROUPS).flatMap(Object.entries<Command>));
@@ -90,7 +91,7 @@ Examples:
   rlog status
 
 Exit codes: 0 success; 1 refused or not found; 2 usage error; 3 outcome unknown, entries may be stored;
-4 no node is reachable, and the command stored nothing.`;
+4 no node is reachable, and the command stored nothing; 5 an erasure has not finished in time.`;
 
 /** The options that take a value and may precede the command's name, as in `rlog --url URL status`. */
 const WITH_VALUE = ['--url', '--token', '--token-file', '--context', '--retry', '--data'];

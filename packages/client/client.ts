@@ -24,6 +24,7 @@ import { type ConsumeArguments, type ConsumeOptions, Consumer } from './consume/
 import type { Handler } from './consume/handling';
 import { Lease } from './consume/lease';
 import { type SubscribeArguments, type SubscribeOptions, type Subscriber, Subscription } from './consume/subscription';
+import { type EraseOptions, type Erasure, erase } from './erase';
 import { abortedError, isRefusal, RefusedError } from './errors';
 import { argumentError, checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
@@ -421,6 +422,17 @@ export class RlogClient {
   ): Promise<{ readonly master: string; readonly url: string | null }> {
     checked('transfer', options, CALL);
     return this.call('POST', '/members/transfer', to === undefined ? {} : { to }, options);
+  }
+
+  /**
+   * Erases the messages and headers of the selected entries, and resolves once no member has them. There is no
+   * undo, so look at a `dryRun` first, and pass its `upTo`. The call needs the right to trim, and is safe to
+   * repeat. It does not reach backups, the broker, read models, or the snapshots that `update` has returned.
+   * @throws RefusedError `nothing-selected` if a stream, a prefix or the headers have never matched an entry
+   * @throws TimeoutError if members have not finished in time. `problem.unfinished` names them.
+   */
+  async erase(options: EraseOptions): Promise<Erasure> {
+    return erase(this.nodes, options);
   }
 
   /**

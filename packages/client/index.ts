@@ -28,6 +28,7 @@ export type { RunOptions } from './consume/run-options';
 export type { StartOptions } from './consume/start';
 export type { ConsumerState, ConsumerStatus } from './consume/status';
 export type { SubscribeArguments, SubscribeOptions, Subscriber, Subscription } from './consume/subscription';
+export type { EraseOptions, EraseSelection, Erasure, UnfinishedMember } from './erase';
 export {
   AbortedError,
   ConflictError,

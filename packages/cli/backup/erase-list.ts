@@ -1,13 +1,13 @@
 /**
- * Reads the LIST of `rlog restore --erase`: an NDJSON file that names the entries to erase, and optionally a
- * *mask* for each, which is a replacement message or headers. No error quotes a line, because the line may
- * hold the secret that is being erased.
+ * Reads the list of `rlog erase --list` and `rlog restore --erase`: an NDJSON file that names the entries to
+ * erase. For a restore, each may have a *mask*, which is a replacement message or headers. No error quotes a
+ * line, because the line may hold the secret that is being erased.
  */
 
 import { RlogError } from '#client/errors';
 import { parseBoundedJson } from '#protocol/bounded-json';
 import { ERASED_HEADER } from '#protocol/entry';
-import { ENTRY_BYTES_LIMIT } from '#protocol/limits';
+import { ENTRY_BYTES_LIMIT, ERASE_LIST_MAX } from '#protocol/limits';
 import { HEADERS_BYTES_MAX, HEADERS_MAX, headersFault } from '#protocol/stream';
 import type { Replacement } from '#storage/backup/erasure';
 import { InputError } from '../input/input-error';
@@ -25,23 +25,51 @@ const LIST_MIB_MAX = 64;
  */
 export async function readEraseList(path: string, host: Host): Promise<Map<number, Replacement>> {
   const listed = new Map<number, Replacement>();
+  await readLines(path, host, '--erase-stream', (line) => listed.set(...replacementIn(line)).size);
+  return listed;
+}
+
+/**
+ * Returns the entries of a list that must have no masks.
+ * @throws RlogError if the list is unreadable, invalid, too large or empty
+ */
+export async function readListedEntries(path: string, host: Host): Promise<{ seq: number; id: string }[]> {
+  const ids = new Map<number, string>();
+  await readLines(path, host, '--stream or --prefix', (each) => {
+    const [seq, { line, id, message, headers }] = replacementIn(each);
+    if (message !== '' || headers !== undefined)
+      throw new InputError(line, "has a mask, which only rlog restore --erase can write. Use jq -c '{seq, id}'");
+    if (ids.getOrInsert(seq, id) !== id)
+      throw new InputError(line, `gives entry ${seq} another id than an earlier line`);
+    if (ids.size > ERASE_LIST_MAX)
+      throw new InputError(line, `is beyond the limit of ${ERASE_LIST_MAX} entries: split the list`);
+    return ids.size;
+  });
+  return [...ids].map(([seq, id]) => ({ seq, id }));
+}
+
+/**
+ * @param alternative the options that need no list
+ * @param take gets each line, and returns the number of entries so far
+ */
+async function readLines(path: string, host: Host, alternative: string, take: (line: Line) => number): Promise<void> {
   let bytes = 0;
+  let count = 0;
   try {
     for await (const batch of jsonValuesIn(bytesFrom(path, host))) {
       for (const each of batch) {
         bytes += Buffer.byteLength(each.text);
         if (bytes > LIST_MIB_MAX * 2 ** 20)
-          throw new InputError(each.line, `is beyond the list's limit of ${LIST_MIB_MAX} MiB: use --erase-stream`);
-        listed.set(...replacementIn(each));
+          throw new InputError(each.line, `is beyond the list's limit of ${LIST_MIB_MAX} MiB: use ${alternative}`);
+        count = take(each);
       }
-      host.progress(`${listed.size} entries listed`);
+      host.progress(`${count} entries listed`);
     }
   } catch (error) {
     throw error instanceof InputError ? new RlogError(`${sourceName(path)}: ${error.message}`, false) : error;
   }
   // An empty list is an error, because a pipeline whose `rlog list` has failed produces one.
-  if (listed.size === 0) throw new RlogError(`${sourceName(path)} lists no entry to erase`, false);
-  return listed;
+  if (count === 0) throw new RlogError(`${sourceName(path)} lists no entry to erase`, false);
 }
 
 /**

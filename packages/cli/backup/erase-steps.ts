@@ -28,8 +28,8 @@ export function eraseSteps(
     ]);
   return numbered([
     [
-      'With all nodes stopped, delete those of these queues that exist:',
-      ...queues.map((queue) => `rabbitmqctl delete_queue ${queue}`),
+      "With all nodes stopped, delete those of these queues that exist. VHOST is the log's virtual host:",
+      ...queues.map((queue) => `rabbitmqctl delete_queue ${queue} --vhost "$VHOST"`),
     ],
     [
       `If the broker serves this log alone, and ${names.appendsQueue} and all other queues are drained, clear its disk:`,

@@ -4,10 +4,13 @@
  * A log must have consecutive seqs and no repeated id, and its entries must equal those that the other nodes
  * have at the same seqs. The logs may begin and end at different seqs. Only hashes of the ids are kept in
  * memory.
+ *
+ * One difference is accepted: a blank beside its own original, on a node that has not finished an erasure.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from '#client/answers';
 import { RlogError } from '#client/errors';
+import { erasedEntry, isBlank, isErasable } from '#protocol/erasure';
 import { messageOf } from '../io/outcome';
 import { SeenIds } from './seen-ids';
 
@@ -34,10 +37,12 @@ export interface Compared {
 /**
  * Reads all logs in step, one seq at a time, and resolves with a result for each source.
  * @param onSeq is called with each seq before it is compared
+ * @param mayHaveOriginals says whether a node may still have entries that others have erased
  */
 export async function compareLogs(
   sources: readonly Source[],
   onSeq: (seq: number) => void = () => undefined,
+  mayHaveOriginals: (node: string) => Promise<boolean> = async () => false,
 ): Promise<readonly Compared[]> {
   const logs = sources.map((source) => new ReadLog(source));
   await Promise.all(logs.map((log) => log.advance()));
@@ -49,12 +54,28 @@ export async function compareLogs(
     if (first?.entry == null) return Promise.all(logs.map((log) => log.close()));
     const { entry } = first;
     onSeq(seq);
-    for (const other of others)
-      if (!isDeepStrictEqual(entry, other.entry)) other.stop(`entry ${seq} differs from the one on ${first.name}`);
+    // Two originals must equal each other too, although each may fit the blank.
+    let original = isBlank(entry) ? null : first;
+    for (const other of others) {
+      if (isDeepStrictEqual(entry, other.entry)) continue;
+      const [holder, blank] = isBlank(entry) ? [other, entry] : [first, other.entry];
+      const fits = isBlankOf(holder.entry, blank) && isDeepStrictEqual(holder.entry, (original ?? holder).entry);
+      if (fits && (await mayHaveOriginals(holder.name))) original ??= holder;
+      else other.stop(`entry ${seq} differs from the one on ${first.name}`);
+    }
     const before = ids.add(entry.id, seq);
     if (before !== null) first.stop(`entries ${before} and ${seq} have the same id`);
     await Promise.all([first, ...others].map((log) => log.advance()));
   }
+}
+
+function isBlankOf(original: Entry | null, blank: Entry | null): boolean {
+  // JSON drops the undefined fields, as it has for the entries that were read.
+  return (
+    original !== null &&
+    isErasable(original) &&
+    isDeepStrictEqual(JSON.parse(JSON.stringify(erasedEntry(original))), blank)
+  );
 }
 
 /** A cursor in one node's log. */

@@ -23,7 +23,7 @@ export type EntryFields = Pick<NewEntry, 'stream' | 'type' | 'headers' | 'expect
 
 const streamFault = (name: string): string | null => (STREAM_NAME.test(name) ? null : STREAM_NAME_RULE);
 
-function checkedField(faultOf: (text: string) => string | null): ReturnType<typeof textField> {
+export function checkedField(faultOf: (text: string) => string | null): ReturnType<typeof textField> {
   return settingField<string | null>((text) => {
     const fault = faultOf(text);
     return fault === null ? { value: text } : wrong(inOneLine(text), fault);

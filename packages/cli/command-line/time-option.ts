@@ -23,13 +23,22 @@ export const timeField = settingField<Date | null>((text) => {
  * The parser of `--until`, which takes a seq or a time. A time is rounded down, so that a restore keeps
  * nothing that is later.
  */
-export const untilField = settingField<Until | null>((text) => {
+export const untilField = settingField<Until | null>(seqOrTimeOf, null);
+
+/** The parser of `--before`. A time is rounded down, so that an erasure takes nothing that is later. */
+export const beforeField = settingField<number | Date | null>((text) => {
+  const bound = seqOrTimeOf(text);
+  if ('fault' in bound) return bound;
+  return { value: 'seq' in bound.value ? bound.value.seq : bound.value.time };
+}, null);
+
+function seqOrTimeOf(text: string): { readonly value: Until } | { readonly fault: string } {
   if (/^[1-9]\d{0,14}$/.test(text)) return { value: { seq: Number(text) } };
   // Eight digits can spell a date, but a mistyped seq must not become one.
   if (/^\d+$/.test(text)) return wrong(text, UNTIL_RULE);
   const time = timeOf(text, UNTIL_RULE, { roundsDown: true, allowsMidnight: true });
   return 'fault' in time ? wrong(inOneLine(text), time.fault) : { value: time };
-}, null);
+}
 
 /**
  * Parses a time or an age.

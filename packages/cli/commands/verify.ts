@@ -9,10 +9,14 @@ import { type Compared, compareLogs } from '../cluster/compare';
 import { findNodes, masterOf, type SeenNode } from '../cluster/nodes';
 import { type Context, defineCommand } from '../command-line/command';
 import { STALE, UNCOMMITTED } from '../command-line/read-mode';
+import { PendingErasures } from '../erasure/pending';
 import { EXIT } from '../io/outcome';
 
 /** The number of entries between two progress reports. */
 const PROGRESS_EVERY = 256;
+
+const ERASURE_IN_DOUBT =
+  'Some entries are erased on only some nodes, and no master could tell whether an erasure is unfinished.';
 
 export const VERIFY = defineCommand(
   defineProgram({
@@ -25,7 +29,8 @@ export const VERIFY = defineCommand(
     options: { '--committed': flag('only committed entries, which survive any failover') },
     operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '' },
     notes: `Reads the given nodes, the master and all members. A lagging node passes if it holds a prefix of the
-log. Exit codes: 1 a difference, gap, duplicate or damage was found; 4 the check is incomplete,
+log, and a node that has not finished an erasure may still have its entries.
+Exit codes: 1 a difference, gap, duplicate or damage was found; 4 the check is incomplete,
 because a node could not be read or no master listed the members.
 
 Examples:
@@ -35,6 +40,7 @@ Examples:
   async ({ values }, context) => {
     const mode = values['--committed'] ? STALE : UNCOMMITTED;
     const nodes = await findNodes(context);
+    const erasures = await PendingErasures.of(context.connect(context.urls, 0));
     const read = await compareLogs(
       nodes.map(({ name, url, health, trouble, isBalanced }) => ({
         name,
@@ -42,6 +48,7 @@ Examples:
         entries: health === null || isBalanced ? null : context.connect([url], 0).read(mode),
       })),
       progressOf(nodes, context),
+      (node) => erasures.mayHaveOriginals(node),
     );
     // A result has a `fault` if the node's log is wrong, and `trouble` if the log could not be read. A node
     // that meets a damaged entry just aborts its response, and reports the cause under `losses` in its
@@ -55,14 +62,18 @@ Examples:
     const rows = compared.map((node) => [node.name, node.count, node.last, verdictOf(node, last)]);
     const isSound = compared.every(({ fault }) => fault === null);
     const unread = compared.filter(({ trouble }) => trouble !== '').map(({ name }) => name);
-    const isComplete = unread.length === 0 && masterOf(nodes) !== null;
+    const isComplete = unread.length === 0 && masterOf(nodes) !== null && !erasures.isInDoubt;
     await context.output.table(
       { ok: isSound && isComplete, last, nodes: compared },
       ['node', 'entries', 'last', 'result'],
       rows,
     );
     if (!isSound) return EXIT.refused;
-    await context.output.say(isComplete ? successMessage(compared.length) : incompleteMessage(unread, compared.length));
+    if (erasures.isInDoubt) await context.output.say(ERASURE_IN_DOUBT);
+    else
+      await context.output.say(
+        isComplete ? successMessage(compared.length) : incompleteMessage(unread, compared.length),
+      );
     return isComplete ? EXIT.done : EXIT.unreachable;
   },
   [],

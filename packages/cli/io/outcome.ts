@@ -19,6 +19,8 @@ export const EXIT = {
   unknown: 3,
   /** No node was reached, and nothing was stored. */
   unreachable: 4,
+  /** An erasure is committed, but some members have not finished it in time. */
+  unfinished: 5,
 } as const;
 
 const READ_THE_REST = 'To read the rest, use --from-version oldest as the only start, without --reverse.';

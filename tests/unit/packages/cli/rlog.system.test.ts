@@ -238,7 +238,7 @@ it('the help groups the commands, with everyday ones first and dangerous ones la
   const sections = (await run(['--help'])).out.split('\n\n');
   const groups = sections.map((text) => text.match(/(?<=^ {2})[a-z]+(?= {2})/gm) ?? []).filter(({ length }) => length);
   expect([groups[0], groups[1]?.[0]]).toEqual([[...PROGRAMS.keys()], 'append']);
-  expect(groups.at(-1)).toEqual(['begin', 'trim', 'force']);
+  expect(groups.at(-1)).toEqual(['begin', 'trim', 'erase', 'force']);
   expect(sections).toContainEqual(expect.stringMatching(/^Dangerous.*:\n {2}begin/));
 });
 

@@ -55,3 +55,26 @@ describe('a comparison finds', () => {
     ]);
   });
 });
+
+describe('a blank entry', () => {
+  const original = { seq: 1, epoch: 1, id: 'a', ts: '', type: 't', headers: { k: 'v' }, message: 'secret' };
+  const blank = { ...original, headers: { 'rlog-erased': 'true' }, message: '' };
+  const other = { ...original, message: 'another' };
+
+  it.each([
+    ['passes beside its original on an unfinished node', [blank, original, blank], ['n1'], []],
+    ['passes after its original on an unfinished node', [original, blank, original], ['n0'], []],
+    ['differs from its original on a finished node', [blank, original], ['n0'], ['n1']],
+    ['differs from its original without an erasure', [original, blank], [], ['n1']],
+    ['differs from an entry of another type', [blank, { ...original, type: 'u' }], ['n1'], ['n1']],
+    ['does not excuse two different originals', [blank, original, other], ['n1', 'n2'], ['n2']],
+    ['is not confused with a mask', [original, { ...blank, message: 'mask' }], ['n0', 'n1'], ['n1']],
+  ])('%s', async (_, entries, unfinished, faulty) => {
+    async function* logOf(entry) {
+      yield JSON.parse(JSON.stringify(entry));
+    }
+    const sources = entries.map((entry, at) => ({ name: `n${at}`, trouble: '', entries: logOf(entry) }));
+    const compared = await compareLogs(sources, undefined, async (node) => unfinished.includes(node));
+    expect(compared.filter(({ fault }) => fault !== null).map(({ name }) => name)).toEqual(faulty);
+  });
+});
