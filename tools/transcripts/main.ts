@@ -43,7 +43,7 @@ const PAGES: ReadonlyMap<string, Script> = new Map([
   [
     'operations',
     {
-      files: ['docs/operations/recovery.md', 'docs/operations/backup-retention.md', 'docs/operations/erasure.md'],
+      files: ['docs/operations/recovery.md', 'docs/operations/backup-retention.md'],
       make: operations,
     },
   ],

@@ -1,5 +1,5 @@
 /**
- * The transcripts of docs/operations/recovery.md, backup-retention.md and erasure.md: starts a cluster in an
+ * The transcripts of docs/operations/recovery.md and backup-retention.md: starts a cluster in an
  * empty folder, and has its nodes lose their data folders.
  */
 import { join } from 'node:path';
@@ -44,7 +44,6 @@ class Operations {
         force: await typed(this.force),
         backup: await typed(this.backup),
         trim: await typed(this.trim),
-        erase: await typed(this.erase),
       };
     } finally {
       await this.stop();
@@ -107,23 +106,5 @@ class Operations {
     await terminal.type("curl -s 'localhost:8000/messages?from=1'");
     terminal.say('the id outlives its entry');
     await terminal.type(PAID);
-  }
-
-  private async erase(terminal: Terminal): Promise<void> {
-    await this.stop();
-    await run(this.place, 'rm -r ./data ./log.backup');
-    await this.start();
-    await untilAllVote();
-    await run(this.place, "npx rlog append 'password: hunter2' --stream user-7");
-    await run(this.place, 'npx rlog append paid --stream order-1');
-    await run(this.place, 'npx rlog stop secondary-1 secondary-2 --data ./data');
-    await run(this.place, 'npx rlog backup ./log.backup --allow-stale');
-    await this.stop();
-    await terminal.type('mv ./data ./data-old');
-    await terminal.type('npx rlog restore ./log.backup --data ./data/master --erase-stream user-7');
-    await this.start();
-    await untilAllVote();
-    terminal.show('npm start', '…');
-    await terminal.type('npx rlog list');
   }
 }
