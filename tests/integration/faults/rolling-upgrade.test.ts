@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
+import { filesWith } from '#tests/support/files-with';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { buildCliBeside, buildClientBeside, buildNodesOf, LAST_RELEASE } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
@@ -190,6 +191,44 @@ it(
     expect(readFileSync(`${cluster.dataDirOf('master')}/checkpoint.json`, 'utf8')).toContain('"format":4');
     await cluster.agreed(6);
     expect((await cluster.master.get('/streams/mailer')).json()).toMatchObject({ position: 2 });
+  }),
+);
+
+it(
+  'a member of 0.10.0 prevents an erasure, and one that was absent is named until it is upgraded',
+  onClusterOf(LAST_RELEASE, async (cluster) => {
+    const [old, secret] = ['secondary-2', 'the secret'];
+    const rlog = (line: string) => runRlog(line.split(' '), { environment: { RLOG_URL: cluster.master.url } });
+    const erase = (ms: number) => rlog(`erase --stream a --no-notice --yes --timeout ${ms}`);
+    const metric = async () =>
+      /^rlog_erasure_unfinished\{.*"secondary-2".*\} (\d)$/m.exec((await cluster.master.get('/metrics')).text)?.[1];
+    for (const id of ['master', 'secondary-1']) upgraded.add(id);
+    await cluster.start();
+    await cluster.master.post({ stream: 'a', message: secret, w: 'all' });
+    expect(await erase(30_000)).toMatchObject({ code: 1, complaints: expect.stringContaining(old) });
+
+    // A master that has never heard the member cannot know its release.
+    await cluster.node(old).stop();
+    await cluster.master.stop();
+    await cluster.startMaster();
+    await cluster.untilStatus(old, 'Unhealthy');
+    expect(await erase(1_000)).toMatchObject({ code: 5 });
+    const returned = await cluster.startSecondary(old);
+    await returned.process.line('it drops the erase record', ({ event }) => event === 'wire.malformed');
+    await eventually('only the old member is unfinished', async () => {
+      const unerased = [{ node: old, isReachable: true, obstacle: expect.stringContaining('Upgrade') }];
+      expect(await cluster.master.health()).toMatchObject({ unerased });
+    });
+    expect([await metric(), (await rlog('doctor')).out]).toEqual([
+      '1',
+      expect.stringContaining(`${old} has not finished`),
+    ]);
+    expect((await returned.get('/messages/1')).text).toContain(secret);
+
+    await exchange(cluster, old);
+    expect(await erase(30_000)).toMatchObject({ code: 0 });
+    expect(await metric()).toBe('0');
+    expect(cluster.nodes.flatMap(({ id }) => filesWith(cluster.dataDirOf(id), secret))).toEqual([]);
   }),
 );
 
