@@ -31,7 +31,18 @@ const SHIPPED = ['services', 'shared/new', 'shared/protocol', 'packages/cli'];
 
 const DISK = 'shared/storage/disk';
 /** Of the disk store, from the bottom. */
-const LAYERS = ['io', 'format', 'set-aside', 'segments', 'indexes', 'store-parts', 'snapshots', 'repair', 'operations'];
+const LAYERS = [
+  'io',
+  'format',
+  'set-aside',
+  'segments',
+  'indexes',
+  'store-parts',
+  'snapshots',
+  'repair',
+  'erasure',
+  'operations',
+];
 const moduleOf = (layer: string) => (layer === 'store-parts' ? layer : `${layer}/a`);
 const above = (layer: string) => [...LAYERS.slice(LAYERS.indexOf(layer) + 1).map(moduleOf), 'store', 'new/a'];
 const LAYER_FOLDERS = LAYERS.filter((layer) => layer !== 'store-parts');
