@@ -117,7 +117,9 @@ export async function erase(nodes: Nodes, options: EraseOptions): Promise<Erasur
   const { signal, timeoutMs = ERASE_TIMEOUT_MS, onProgress, ...request } = checked('erase', options, ERASE);
   const headers = { 'Content-Type': 'application/json' };
   const post: RequestSpec = { method: 'POST', path: PATH, headers, body: bodyOf(request), isIdempotent: true };
-  const first = await ask(nodes, post, { signal });
+  const first = await ask(nodes, post, { signal }).catch((error: unknown) => {
+    throw request.dryRun === true && error instanceof RlogError ? error.withStored(false) : error;
+  });
   const deadlineMs = performance.now() + timeoutMs;
   let last = first;
   while (last.error !== null) {

@@ -114,6 +114,14 @@ test('an unfinished member gives the exit code 5, also if nothing is left to era
   expect([code, JSON.parse(complaints.trim().split('\n').at(-1))]).toMatchObject([5, { entries: 0, unfinished }]);
 });
 
+test('a count that no majority confirms exits with 1, because nothing can have changed', async () => {
+  const quorum = { required: 2, alive: 1 };
+  const refusal = { outcome: 'refused', problem: 'no-quorum', detail: 'alone', retryAfterS: 1, quorum, missing: [] };
+  jest.spyOn(master.node, 'confirmRead').mockResolvedValue(refusal);
+  const ran = await erase('--prefix clinic --no-notice --yes --retry 0');
+  expect(ran).toMatchObject({ code: 1, out: '', complaints: expect.stringContaining('no quorum') });
+});
+
 test('a wait for an erasure that the log has lost fails', async () => {
   await expect(log.call('GET', '/log/erase?index=99')).rejects.toMatchObject({ kind: 'other-history' });
 });
