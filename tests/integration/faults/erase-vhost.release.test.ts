@@ -23,7 +23,7 @@ async function publish(url: string, queue: string, message: string, messageId: s
   const connection = await connect(url);
   const channel = await connection.createConfirmChannel();
   await channel.checkQueue(queue);
-  channel.sendToQueue(queue, Buffer.from(message), { messageId, persistent: true, headers: { stream: 'user' } });
+  channel.sendToQueue(queue, Buffer.from(message), { messageId, persistent: true, headers: { 'rlog-stream': 'user' } });
   await channel.waitForConfirms();
   await connection.close();
 }
