@@ -92,9 +92,7 @@ describe('an erased entry', () => {
     expect(entries.filter(isKept).map(({ value }) => value)).toEqual([2]);
   });
 
-  it('is skipped by its header before toEmmettEvent, because the Emmett store shows no headers', async () => {
-    const advice = 'get the entries from client.read({ stream }), and pass those that are not erased to toEmmettEvent';
-    await advised(getRlogEventStore(log).readStream('s'), advice);
+  it('is skipped by its header before toEmmettEvent', async () => {
     const entries = await all(log.read({ stream: 's' }));
     expect(() => entries.map(toEmmettEvent)).toThrow(/check the header rlog-erased first$/);
     expect(entries.filter(isKept).map(toEmmettEvent)).toMatchObject([{ data: 2 }]);

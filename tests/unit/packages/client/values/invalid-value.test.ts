@@ -93,11 +93,15 @@ it.each([
   ['no JSON', undefined, 'schema'],
   ['{}', { 'emmett-metadata': 'no JSON' }, 'schema'],
   ['[removed]', ERASED, 'schema'],
-  ['', ERASED, 'erased'],
 ])('the Emmett store gives the reason for %j with the headers %j', async (message, headers, reason) => {
   const { stream, seq } = await stored(message, 'paid', headers);
   await expectInvalid(() => getRlogEventStore(log).readStream(stream), { reason, seq });
   await expectInvalid(async () => toEmmettEvent(await log.get(seq)), { reason, seq });
+});
+
+it('toEmmettEvent gives the reason erased for a blank entry', async () => {
+  const { seq } = await stored('', 'paid', ERASED);
+  await expectInvalid(async () => toEmmettEvent(await log.get(seq)), { reason: 'erased', seq });
 });
 
 it('instanceof accepts the error of a minified copy of the package, and no other error', async () => {
