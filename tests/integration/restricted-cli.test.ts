@@ -78,6 +78,7 @@ const COMMANDS = [
   [`backup ${join(folder, 'backup')}`, 1, DENIED],
   ['bench --yes', 1, DENIED],
   ['trim 2 --yes', 1, DENIED],
+  ['erase --prefix orders. --no-notice --yes', 1, DENIED],
   ['force --dry-run', 1, DENIED],
 ];
 /** They use no token of the log. sharing.test.ts runs the relay. */
