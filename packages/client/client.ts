@@ -425,9 +425,10 @@ export class RlogClient {
   }
 
   /**
-   * Erases the messages and headers of the selected entries, and resolves once no member has them. There is no
-   * undo, so look at a `dryRun` first, and pass its `upTo`. The call needs the right to trim, and is safe to
-   * repeat. It does not reach backups, the broker, read models, or the snapshots that `update` has returned.
+   * Erases the messages and headers of the selected entries, and resolves once no member has them. There is
+   * no undo, so look at a `dryRun` first, and pass its `upTo`. The call needs the right to trim, and is safe
+   * to repeat. It does not reach backups, the broker, read models, or the snapshots that `update` has
+   * returned.
    * @throws RefusedError `nothing-selected` if a stream, a prefix or the headers have never matched an entry
    * @throws TimeoutError if members have not finished in time. `problem.unfinished` names them.
    */

@@ -1,6 +1,7 @@
 /**
- * Implements `RlogClient.erase`. The master selects and counts the entries, and commits the erasure. This file
- * then waits for the members in short requests, so that the wait reports progress and survives a failover.
+ * Implements `RlogClient.erase`. The master selects and counts the entries, and commits the erasure. This
+ * file then waits for the members in short requests, so that the wait reports progress and survives a
+ * failover.
  */
 import { RlogError, TimeoutError } from './errors';
 import { checked, type Names } from './options';
@@ -37,7 +38,10 @@ export interface EraseOptions extends EraseSelection {
   readonly upTo?: number | undefined;
   /** Your name, which every node logs. */
   readonly by?: string | undefined;
-  /** How long to wait for the members once the erasure is committed, in milliseconds. The default is 10 minutes. */
+  /**
+   * How long to wait for the members once the erasure is committed, in milliseconds. The default is 10
+   * minutes.
+   */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Is called about once a second while some members have not finished. */
@@ -153,7 +157,9 @@ interface Polled {
   readonly error: TimeoutError | null;
 }
 
-/** A report of unfinished members counts as an answer. The transport would retry it, and so lose the count. */
+/**
+ * A report of unfinished members counts as an answer. The transport would retry it, and so lose the count.
+ */
 async function ask(nodes: Nodes, spec: RequestSpec, options: CallOptions): Promise<Polled> {
   const forMaster = (): RequestSpec => ({ ...spec, isForMaster: true, expectedStatus: 504 });
   for await (const polled of nodes.stream(forMaster, polledIn, options)) return polled;

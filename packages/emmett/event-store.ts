@@ -227,7 +227,8 @@ class Store implements RlogEventStore {
 
 /**
  * Yields the event of each entry of a read, or null for a blank entry. The client's error for trimmed entries
- * advises the use of `fromVersion`. Emmett's API lacks that, so the error gets advice that its users can follow.
+ * advises the use of `fromVersion`. Emmett's API lacks that, so the error gets advice that its users can
+ * follow.
  */
 async function* eventsOf<Stored extends Event>(
   stream: string,

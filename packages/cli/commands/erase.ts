@@ -1,4 +1,7 @@
-/** Defines `rlog erase`, which blanks entries on all members while the log runs. The master does the selecting. */
+/**
+ * Defines `rlog erase`, which blanks entries on all members while the log runs. The master does the
+ * selecting.
+ */
 import { ERASE_TIMEOUT_MS, type EraseOptions, type Erasure, isUnfinishedErasure } from '#client/erase';
 import { defineProgram, flag, option, selector, type ValuesOf } from '#process/cli/program';
 import { textField } from '#process/setting-fields';

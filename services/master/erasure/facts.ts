@@ -1,4 +1,6 @@
-/** Tells an erasure what the log's reader does not show: dropped entries, earlier erasures and other copies. */
+/**
+ * Tells an erasure what the log's reader does not show: dropped entries, earlier erasures and other copies.
+ */
 import type { OutlineView } from '#protocol/log/outline';
 import type { EraseControl } from '#protocol/record';
 import { topologyOf } from '#protocol/topology';

@@ -38,8 +38,8 @@ export class MatchFinder {
   }
 
   /**
-   * Searches the entries up to the seq `to`, which must be committed. Rejects with a `StorageError`, or with a
-   * `ProblemError` if the signal aborts or the list does not fit the log.
+   * Searches the entries up to the seq `to`, which must be committed. Rejects with a `StorageError`, or with
+   * a `ProblemError` if the signal aborts or the list does not fit the log.
    */
   async find({ streams, prefixes, headers, list }: EraseRequest, to: number): Promise<void> {
     if (list !== null) return this.findListed(list, to);

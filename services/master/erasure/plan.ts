@@ -2,8 +2,8 @@
  * Plans an erasure: it counts the selected entries, and works out the notices and the erase records. Planning
  * changes nothing, so a dry run ends here.
  *
- * Streams and prefixes go into a record as they are. Headers, lists and times become ranges of seqs where they
- * must, because a record may select only by what a blank keeps.
+ * Streams and prefixes go into a record as they are. Headers, lists and times become ranges of seqs where
+ * they must, because a record may select only by what a blank keeps.
  */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
@@ -77,7 +77,9 @@ export async function planErasure(
   };
 }
 
-/** The part of a selection that has matched nothing. `isCertain` is false if a dropped entry may have matched. */
+/**
+ * The part of a selection that has matched nothing. `isCertain` is false if a dropped entry may have matched.
+ */
 interface Unmatched {
   readonly what: string;
   readonly isCertain: boolean;

@@ -105,7 +105,9 @@ export interface EraseRequest {
   readonly list: readonly Listed[] | null;
   /** Only entries below this seq are selected. It is infinite if `before` is not a seq. */
   readonly beforeSeq: number;
-  /** Only entries older than this, in milliseconds since 1970, are selected. It is infinite without a time. */
+  /**
+   * Only entries older than this, in milliseconds since 1970, are selected. It is infinite without a time.
+   */
   readonly beforeMs: number;
   readonly hasBefore: boolean;
   /** The last seq that an earlier count has seen, or null to erase up to the present head. */

@@ -81,7 +81,9 @@ export function addEraseRoutes(router: Router, parts: Parts): void {
   );
 }
 
-/** Commits the request's erasure, and returns what to wait for. It answers a dry run, and then returns null. */
+/**
+ * Commits the request's erasure, and returns what to wait for. It answers a dry run, and then returns null.
+ */
 async function begin(ctx: Context, { master, bounds }: Parts, signal: AbortSignal): Promise<Wait | null> {
   const request = await readRequest(ctx, bounds);
   const plan = await planErasure(request, await committedHead(ctx, master, signal), master, signal);

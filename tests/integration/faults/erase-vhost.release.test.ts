@@ -1,4 +1,7 @@
-/** "Clearing the broker" in docs/operations/erasure.md: the page's commands on a shared broker, under a running log. */
+/**
+ * "Clearing the broker" in docs/operations/erasure.md: the page's commands on a shared broker, under a
+ * running log.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
@@ -12,7 +15,9 @@ import { PrivateNode } from '../amqp/private-node';
 import { testWithPrivateNode } from '../amqp/with-private-node';
 
 const SECRET = 'hunter2';
-/** RabbitMQ keeps a small message in the queue's files, and a large one in the virtual host's shared store. */
+/**
+ * RabbitMQ keeps a small message in the queue's files, and a large one in the virtual host's shared store.
+ */
 const MESSAGES = [SECRET, `${SECRET}${'x'.repeat(9_000)}`];
 const PAGE = readFileSync(join(ROOT, 'docs/operations/erasure.md'), 'utf8');
 const COMMANDS = [...PAGE.matchAll(/^rabbitmqctl (.*\bclinics\b.*)$/gm)].map(([, line]) =>

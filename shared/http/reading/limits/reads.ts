@@ -95,8 +95,8 @@ export class Reads {
 export class Read {
   readonly outlet: Outlet;
   /**
-   * The log's `rewriteCount` when the last step began. If it has risen since, an erasure may have replaced the
-   * entries that the step has read.
+   * The log's `rewriteCount` when the last step began. If it has risen since, an erasure may have replaced
+   * the entries that the step has read.
    */
   rewriteCount = 0;
   private readonly response: ServerResponse;

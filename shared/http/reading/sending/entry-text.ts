@@ -111,8 +111,8 @@ export async function sendText(text: EntryText, sending: Sending, options: TextO
 
 /**
  * Sends the remainder of an entry. Rejects, without sending the last slice, if the entry is gone, may have
- * been erased, or does not match its checksum. The caller must then break the response, so that the entry does
- * not look complete.
+ * been erased, or does not match its checksum. The caller must then break the response, so that the entry
+ * does not look complete.
  */
 export async function sendRemainder(remainder: Remainder, sending: Sending): Promise<void> {
   const progress = { offset: remainder.offset, checksum: 0 };
