@@ -7,6 +7,9 @@ import type { ErasureParts } from './parts';
 /** The bytes and the number of records that are read between two pauses. */
 const READ = { maxBytes: 256 * 1024, maxRecords: 512 };
 
+/** Shorter ranges of seqs are read together, because a read of its own costs more than their records. */
+const SCANNED_SEQS_MIN = 16;
+
 /** A set of record indexes within a *window* of the log. It takes one bit for each record of the window. */
 export class Targets {
   /** The lowest and the highest index in the set. `last` is 0 if the set is empty. */
@@ -77,7 +80,14 @@ export async function findTargets(parts: ErasureParts, selection: ErasureSelecti
       left = unread(left, await examine(parts.readAt(left, READ.maxBytes)));
   };
 
-  for (const [from, to] of selection.ranges) await scan(Math.max(from, firstSeq), Math.min(to, lastSeq));
+  const scattered: number[] = [];
+  for (const range of selection.ranges) {
+    const [from, to] = [Math.max(range[0], firstSeq), Math.min(range[1], lastSeq)];
+    if (to - from >= SCANNED_SEQS_MIN) await scan(from, to);
+    else for (let seq = from; seq <= to; seq += 1) scattered.push(seq);
+    if (scattered.length >= READ.maxRecords) await lookUp(scattered.splice(0));
+  }
+  await lookUp(scattered);
   const search = { selector: { prefixes: selection.beginnings }, count: READ.maxRecords };
   const to = Math.min(lastSeq, selection.namedUpTo);
   for (let from = firstSeq; from <= to;) {

@@ -108,7 +108,7 @@ it('backups that differ only in the secret give equal entries and id-index value
     const entries = await entriesOf(store);
     await store.dropUpTo(store.durableIndex, true);
     const blank = { e1: { message: '' }, e2: { message: '', stream: 'user', type: 'set' } };
-    expect(Object.entries(blank).map(([id, content]) => store.hadText(id, content))).toEqual([true, true]);
+    expect(Object.entries(blank).map(([id, content]) => store.hadText(id, content))).toEqual([null, null]);
     results.push(entries);
   }
   expect(results[0]).toEqual(results[1]);
