@@ -6,6 +6,7 @@
  * they must, because a record may select only by what a blank keeps.
  */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
 import type { EraseControl } from '#protocol/record';
 import type { MasterPort } from '../ports';
@@ -33,7 +34,7 @@ export interface ErasurePlan {
 const LOOKUPS_PER_TURN = 256;
 
 const MAY_BE_ERASED =
-  'no entry has these headers now. An earlier erasure may have removed them, but a misspelt header looks the same';
+  'no entry has these headers now. An earlier erasure may have removed them, but a misspelt value looks the same';
 
 /**
  * Rejects with a `ProblemError` if the request cannot be carried out, or with a `StorageError`.
@@ -56,7 +57,7 @@ export async function planErasure(
   const seqs = { dropped: finder.droppedSeq, upTo: Math.min(upTo, request.beforeSeq - 1) };
   const dropped = await droppedOf(request, seqs, { reader, earlier: earlier() });
   const unmatched = unmatchedOf(request, tally, dropped);
-  const mayBeErased = unmatched !== null && request.headers !== null && (await hasRanges(earlier()));
+  const mayBeErased = unmatched !== null && request.headers !== null && (await hasErasedBy(request.headers, earlier()));
   if (unmatched !== null && !mayBeErased) throw neverMatched(unmatched, tally, seqs.dropped);
   const noticed = request.notice === null ? [] : await noticedOf(request, tally, dropped, log);
   const { entries, trimmed, later, lastSeqs, hasMoreStreams, sample } = tally;
@@ -97,10 +98,14 @@ function unmatchedOf(request: EraseRequest, tally: Tally, dropped: Dropped): Unm
   return what.length === 0 ? null : { what: what.join(' or '), isCertain: streams.length > 0 };
 }
 
-/** Only an erasure by ranges can have been one by headers. */
-async function hasRanges(erasures: AsyncIterable<EraseControl>): Promise<boolean> {
-  for await (const { seqs } of erasures) if (seqs !== undefined) return true;
+/** Returns whether an erasure has selected by the same names of headers. The log does not keep their values. */
+async function hasErasedBy(headers: object, erasures: AsyncIterable<EraseControl>): Promise<boolean> {
+  for await (const { headerNames } of erasures) if (isDeepStrictEqual(headerNames, namesOf(headers))) return true;
   return false;
+}
+
+function namesOf(headers: object): string[] {
+  return Object.keys(headers).sort();
 }
 
 function neverMatched({ what, isCertain }: Unmatched, tally: Tally, droppedSeq: number): ProblemError {
@@ -146,5 +151,9 @@ function recordsOf(request: EraseRequest, tally: Tally, dropped: Dropped, first:
     throw notErasable(
       `the entries lie in more than ${RANGES_MAX} ranges of seqs: erase the older ones first, with before`,
     );
-  return rangeRecords([...dropped.ranges, ...tally.ranges], first);
+  return rangeRecords(
+    [...dropped.ranges, ...tally.ranges],
+    first,
+    headers === null ? {} : { headerNames: namesOf(headers) },
+  );
 }

@@ -116,9 +116,13 @@ describe('a selection that has never matched', () => {
     expect((await plan({ ...body, before: 1 })).records).toEqual([]);
   });
 
-  test('gets a warning if an earlier erasure may have removed the header', async () => {
-    earlier = [{ upTo: 1, seqs: [[1, 1]] }];
-    expect(await plan(OF_7)).toMatchObject({ count: { warning: expect.stringContaining('misspelt') }, records: [] });
+  test('gets only a warning once an erasure has selected by the same names of headers', async () => {
+    await log.append({ stream: 'b', headers: { customer: 'ann@example.com', shop: '1' } });
+    earlier = (await plan({ headers: { shop: '1', customer: 'ann@example.com' } })).records;
+    expect(JSON.stringify(earlier)).not.toContain('ann@');
+    const repeated = await plan({ headers: { customer: 'bob@example.com', shop: '1' } });
+    expect(repeated).toMatchObject({ count: { warning: expect.stringContaining('misspelt') }, records: [] });
+    await expect(plan({ headers: { custmer: 'bob@example.com', shop: '1' } })).rejects.toThrow('nothing-selected');
   });
 });
 
