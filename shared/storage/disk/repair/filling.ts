@@ -11,6 +11,7 @@
  *
  * A node that has applied an erasure supplies blanks, which no checksum of the originals matches. While this
  * store's own erasure is pending, such a copy is kept as the hole's *substitute*, on the first check alone.
+ * A slower node supplies originals where this store has blanks. Its copy is blanked, and then checked again.
  *
  * A copy may come from another node (`take`, driven by `#protocol/log/repair`) or from this node (`repair`).
  * This node has several sources:
@@ -24,7 +25,7 @@
  */
 
 import { nullIfMissing } from '#process/system-error';
-import { isBlank } from '#protocol/erasure';
+import { ErasureSelection, isBlank } from '#protocol/erasure';
 import { rebuiltControls } from '#protocol/log/rebuilt-controls';
 import { wholeIndexAt } from '#protocol/log/units';
 import { decodeRecord, entryOf, type LogRecord, RecordError } from '#protocol/record';
@@ -109,7 +110,22 @@ export class Filling {
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
     const isFilled = await this.fill(hole, copy, holes.inSegment(hole.segment, after.index)[0]);
     const isComplete = copy.index === before.index && index + wanted.length === after.index;
-    if (!isFilled && isComplete) this.offerSubstitute(hole, copy.records);
+    if (!isFilled && isComplete && !(await this.fillBlanked(hole, copy))) this.offerSubstitute(hole, copy.records);
+  }
+
+  /** Applies one committed erasure after another to a complete copy, until it fits. Resolves like `fill`. */
+  private async fillBlanked(hole: OpenHole, copy: OpenHole['copy']): Promise<boolean> {
+    const { outline, files, recordAt } = this.parts;
+    let { records } = copy;
+    for (const index of outline.erasuresBetween(hole.before.index, files.hardState.commit)) {
+      const control = (await recordAt(index))?.control;
+      if (control?.control !== 'erase') continue;
+      const selection = new ErasureSelection([control]);
+      if (!records.some((record) => selection.changes(record))) continue;
+      records = records.map((record) => selection.blankOf(record) ?? record);
+      if (await this.fill(hole, { ...copy, records })) return true;
+    }
+    return false;
   }
 
   /** Keeps a complete copy that has failed the checksum, if an erasure explains that. */
