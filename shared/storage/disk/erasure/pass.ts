@@ -42,6 +42,8 @@ export class ErasurePass {
   bytesLeft: number | undefined;
   private readonly selection: ErasureSelection;
   private readonly chains: Chains;
+  /** The indexes of the targets among the substitutes, in all windows. */
+  private readonly substitutedTargets: ReadonlySet<number>;
   private work: WindowWork | null = null;
   /** The last record of the current window. */
   private windowEnd: number;
@@ -60,6 +62,11 @@ export class ErasurePass {
     this.windowEnd = this.index;
     this.selection = new ErasureSelection(erasures.map(({ control }) => control));
     this.chains = new Chains(parts);
+    // A blank in a substitute replaces an original, whose hash and CRC must go like those of any target.
+    const isTarget = (record: LogRecord): boolean =>
+      this.selection.changes(record) || (record.control === null && isBlank(entryOf(record.bytes)));
+    const records = substituted.flatMap(({ substitute = [] }) => substitute);
+    this.substitutedTargets = new Set(records.filter(isTarget).map(({ index }) => index));
   }
 
   /** Rejects with a `StorageError` or a system error. After a transient fault, the next call continues. */
@@ -87,11 +94,7 @@ export class ErasurePass {
     const { parts, selection, windowEnd: to } = this;
     const targets = new Targets({ from: Math.max(to - this.windowRecords, parts.log.base.index) + 1, to });
     await findTargets(parts, selection, targets);
-    // A blank in a substitute replaces an original, whose hash and CRC must go like those of any target.
-    const isTarget = (record: LogRecord): boolean =>
-      selection.changes(record) || (record.control === null && isBlank(entryOf(record.bytes)));
-    for (const { substitute = [] } of this.substituted)
-      for (const { index } of substitute.filter(isTarget)) targets.add(index);
+    for (const index of this.substitutedTargets) targets.add(index);
     // The base is read only now, because a drop may have taken records before they were examined.
     const isOldest = targets.window.from <= parts.log.base.index + 1;
     return { targets, isOldest, droppedIndex: isOldest ? this.lastDroppedTarget() : 0, areHashesGone: false };
@@ -115,12 +118,18 @@ export class ErasurePass {
   }
 
   private async eraseWindow(work: WindowWork): Promise<void> {
-    const { parts, selection, chains } = this;
+    const { parts, selection, chains, substitutedTargets } = this;
     const { targets, droppedIndex } = work;
+    const isDropped = (index: number): boolean =>
+      index <= droppedIndex && selection.mayName(parts.outline.seqAt(index));
+    // A rewrite writes a whole substitute, and so may blank entries of an older window.
     if (!work.areHashesGone)
       await forgetHashes(parts, this.index, {
-        has: (index) => targets.has(index) || (index <= droppedIndex && selection.mayName(parts.outline.seqAt(index))),
-        mayHaveIn: (from, to) => from <= droppedIndex || (from <= targets.last && to >= targets.first),
+        has: (index) => targets.has(index) || substitutedTargets.has(index) || isDropped(index),
+        mayHaveIn: (from, to) =>
+          from <= droppedIndex ||
+          (from <= targets.last && to >= targets.first) ||
+          this.substituted.some(({ before, after }) => from <= after.index && to > before.index),
       });
     work.areHashesGone = true;
     const order: ChainOrder = {
