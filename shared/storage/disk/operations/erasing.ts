@@ -20,6 +20,7 @@ import { BASE, CHECKPOINT } from '../format/files';
 import { type Pause, pauseFor } from '../io/pacing';
 import { removeSmallFile } from '../io/small-file';
 import type { OpenHole } from '../repair/holes';
+import { REPAIR } from '../repair/plan';
 import type { Snapshots } from '../snapshots/snapshots';
 import type { StoreChanges } from './changes';
 
@@ -182,7 +183,8 @@ export class Erasing {
     await changeSmallFiles('an outdated copy of the base could not be removed', async () => {
       if (!(await keepSpare(location))) await remove(SPARE_BASE);
       const names = await fileSystem.list(directory);
-      for (const name of [`${BASE}.new`, `${SPARE_BASE}.new`]) if (names.includes(name)) await remove(name);
+      for (const name of [BASE, SPARE_BASE, REPAIR].map((each) => `${each}.new`))
+        if (names.includes(name)) await remove(name);
     });
     await this.save(this.appliedIndex);
   }
