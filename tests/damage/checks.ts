@@ -1,5 +1,6 @@
 /** Compares what the stores answer, and what their disks hold, with the oracle. */
 import assert from 'node:assert/strict';
+import { type Damage, NO_DAMAGE } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { isDamage, isLost, isRepairing } from '#storage/storage-fault';
 import { NO_LIMITS } from '#tests/contract/log-records';
@@ -7,7 +8,7 @@ import { damagedRuns, hasStrayCopy, segmentsOf } from './oracle';
 import type { StoreNode, World } from './store-node';
 
 /** No read is false or silently short, and only a damaged record fails one. */
-export function checkReads(node: StoreNode, { log, first, random }: World): Promise<void> {
+export function checkReads(node: StoreNode, { log, first, random, erasures }: World): Promise<void> {
   return node.attempt(async ({ store }) => {
     const { name, acked, disk } = node;
     const held = log.slice(0, acked);
@@ -29,11 +30,14 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
         return 1;
       }
       assert.ok(read.length > 0, `short: ${name} reads nothing at ${indexes[0]}`);
-      for (const [at, { bytes }] of read.entries())
+      for (const [at, { bytes }] of read.entries()) {
+        const written = log[(indexes[at] as number) - 1] as LogRecord;
+        const forms = [erasures.after(store.erasure.appliedIndex, written), erasures.after(Infinity, written)];
         assert.ok(
-          Buffer.compare(bytes, (log[(indexes[at] as number) - 1] as LogRecord).bytes) === 0,
+          forms.some((form) => Buffer.compare(bytes, form.bytes) === 0),
           `false: ${name} at ${indexes[at]}`,
         );
+      }
       return read.length;
     };
     const stored = held.slice(store.baseIndex).map(({ index }) => index);
@@ -90,7 +94,7 @@ export function checkScrub(node: StoreNode, { log }: World): Promise<void> {
 }
 
 /** Damage stays only around a record that is intact nowhere. Once all is trimmed, one intact node heals the others. */
-export function checkHealed(nodes: readonly StoreNode[], { log, first }: World): void {
+export function checkHealed(nodes: readonly StoreNode[], { log, first, erasures }: World): void {
   const start = first === 1 ? 1 : (log.find(({ seq }) => seq === first)?.index ?? Infinity);
   const copies = nodes.map((node) => node.copies.filter(({ record }) => record.index >= start));
   const intact = new Set(
@@ -106,14 +110,35 @@ export function checkHealed(nodes: readonly StoreNode[], { log, first }: World):
     for (const run of damagedRuns(own)) {
       const isExcused =
         excuses.lostFrom < Infinity ||
+        isStuckBeforeErasure(process?.store.damage ?? NO_DAMAGE, run, { start, erasure: erasures.newest }) ||
         (isAmbiguous(nodes[at] as StoreNode) && !own.every(({ record }) => intact.has(record.index)));
-      assert.ok(isExcused || !run.every((index) => intact.has(index)), `not healed: ${name} lacks ${run.join()}`);
+      assert.ok(
+        isExcused || !run.every((index) => intact.has(index)),
+        `not healed: ${name} lacks ${run.join()} from ${start} on: ${stateOf(nodes)}`,
+      );
       assert.ok(losses.length > 0, `unreported: ${name} lacks ${run.join()}`);
     }
     if (start === Infinity && hasIntactNode)
       for (const loss of losses.filter((each) => !awaitsOperator(each, losses)))
         assert.match(loss, /^this node lost (entries|the records)/, `not healed: ${name}: ${loss}`);
   }
+}
+
+/**
+ * Two holes before an erase record cannot heal. One reaches across the trim point: the other nodes may have
+ * dropped its beginning, and their private checksums cannot verify the rest. The other has a copy with blanks,
+ * which the erasure writes only once every hole has a copy and the id index is whole.
+ */
+function isStuckBeforeErasure(
+  { holes, lacksIndex }: Damage,
+  [index = 0]: readonly number[],
+  { start, erasure }: { readonly start: number; readonly erasure: number },
+): boolean {
+  const hole = holes.find(({ last }) => last >= index);
+  if (hole === undefined || index > erasure) return false;
+  return hole.isCopied === true
+    ? lacksIndex || holes.some(({ isCopied }) => isCopied !== true)
+    : index === start && start > 1;
 }
 
 /** An unreadable folder blocks a purge only while it may have entries that the node has lost. */
@@ -135,13 +160,17 @@ function isAmbiguous({ disk, copies, excuses }: StoreNode): boolean {
   return excuses.lostFrom < Infinity || hasStrayCopy(disk, copies);
 }
 
-const REFUSED = Symbol('refused');
+export const REFUSED = Symbol('refused');
 
-async function orRefused<T>(look: () => T | Promise<T>): Promise<T | typeof REFUSED> {
+export async function orRefused<T>(look: () => T | Promise<T>): Promise<T | typeof REFUSED> {
   try {
     return await look();
   } catch (error) {
     if (isRepairing(error) || isLost(error)) return REFUSED;
     throw error;
   }
+}
+
+function stateOf(nodes: readonly StoreNode[]): string {
+  return JSON.stringify(nodes.map(({ name, process }) => [name, process?.store.damage, process?.store.erasure]));
 }

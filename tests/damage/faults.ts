@@ -24,6 +24,7 @@ export function damage(
   if (kind === 'misplaced sector') {
     const source = disk.contentOf(random() < 0.7 ? path : pick(random, [path, ...segments]));
     source.copy(bytes, 0, Math.floor((random() * source.length) / size) * size);
+    node.strays.push(bytes);
   }
   const usedTo = node.copies.findLast((copy) => copy.path === path)?.end ?? 0;
   const isInTail = path === segments.at(-1) || firstIndexOf(path) >= node.acked || node.process === null;

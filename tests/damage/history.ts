@@ -1,22 +1,34 @@
-/** One seeded history of damage, read errors, crashes, full disks, trims and wipes on up to five stores. */
+/**
+ * One seeded history of damage, read errors, crashes, full disks, trims and wipes on up to five stores. The
+ * seeds from `FIRST_ERASING_SEED` on add erasures.
+ */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { controlRecord, type LogRecord } from '#protocol/record';
+import { controlRecord, type EraseControl, type LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 import { replace } from '#simulator/planting';
 import { RecordSource } from '#tests/contract/log-records';
 import { randomOf } from '#tests/unit/shared/storage/disk/disk-harness';
 import { checkHealed, checkReads, checkScrub } from './checks';
+import { checkFinished, checkFinishes, checkHashes, checkHeaders } from './erasure-checks';
+import { Erasures, secretOf } from './erasures';
 import { damage, failReads, KINDS, loseFile, pick } from './faults';
-import { SENDER, StoreNode, type World } from './store-node';
+import { type Process, SENDER, StoreNode, type World } from './store-node';
 
+export const FIRST_ERASING_SEED = 2_000_000;
 const STEPS = 36;
 const TICK_MS = 500;
+
+type Actions = Record<string, readonly [weight: number, act: () => unknown]>;
 
 /** Resolves with `World.met`. Rejects with the finding, and the steps that led to it. */
 export async function runHistory(seed: number): Promise<ReadonlySet<string>> {
   const history = new History(seed);
   const restore = replace(Math, 'random', { value: randomOf(seed) });
+  // An erasure waits until an unused snapshot has been idle for some time.
+  const restoreClock = history.erases
+    ? replace(Object.getPrototypeOf(performance), 'now', { value: () => history.now })
+    : null;
   try {
     await history.run();
     return history.met;
@@ -25,11 +37,14 @@ export async function runHistory(seed: number): Promise<ReadonlySet<string>> {
     throw new Error(`${String(cause)}\n${steps}`, { cause });
   } finally {
     restore();
+    restoreClock?.();
   }
 }
 
 class History implements World {
   readonly log: LogRecord[] = [];
+  readonly erasures = new Erasures(this.log);
+  readonly erases: boolean;
   readonly steps: string[] = [];
   readonly random;
   readonly sizes;
@@ -43,12 +58,14 @@ class History implements World {
 
   constructor(seed: number) {
     this.random = randomOf(seed);
+    this.erases = seed >= FIRST_ERASING_SEED;
     this.sizes = {
       segmentBytes: this.pick([3_000, 12_000, 60_000]),
       aheadBytes: this.pick([0, 0, 8_000]),
       checkpointBytes: this.pick([4_000, Infinity]),
       memtableSize: this.pick([30, 1_000]),
       splitBytes: 5_000,
+      ...(this.erases && { windowRecords: this.pick([25, 1_000]) }),
     };
     this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, this.pick([1, 3, 3, 5])).map((name) => new StoreNode(name, this));
   }
@@ -72,6 +89,7 @@ class History implements World {
       await this.pass(1);
     }
     for (let step = 0; step < STEPS; step += 1) await this.step(this.pick(nodes));
+    if (this.erases) await this.strikeErasure(this.pick(nodes));
     this.isHostile = false;
     await this.settle();
     this.steps.push('trim all');
@@ -81,7 +99,7 @@ class History implements World {
 
   private async step(node: StoreNode): Promise<void> {
     const { random, nodes } = this;
-    const actions: Record<string, readonly [weight: number, act: () => unknown]> = {
+    const actions: Actions = {
       append: [4, () => this.append(3)],
       'damage a record': [7, () => this.damageRecord(nodes.filter((each) => each === node || random() < 0.35))],
       'damage a file': [3, () => this.damageFile(node)],
@@ -99,6 +117,7 @@ class History implements World {
       abandon: [1, () => this.abandon(node)],
       scrub: [3, () => checkScrub(node, this)],
       read: [3, () => checkReads(node, this)],
+      ...(this.erases && this.erasureActions(node)),
     };
     const name = this.pick(Object.entries(actions).flatMap(([each, [weight]]) => Array<string>(weight).fill(each)));
     this.steps.push(`${name} ${node.name}`);
@@ -107,7 +126,87 @@ class History implements World {
     for (const each of nodes.filter(({ process }) => process !== null)) {
       each.checkSurvivors();
       each.countSurvivors();
+      checkFinished(each, this);
     }
+  }
+
+  private erasureActions(node: StoreNode): Actions {
+    const apply = () => node.attempt((process) => node.erase(process));
+    const applyAndCrash = async () => {
+      await this.erase();
+      node.disk.crashAt = node.disk.operations + 1 + this.below(this.pick([40, 200]));
+      await apply();
+    };
+    return {
+      erase: [3, () => this.erase()],
+      'erase and apply': [2, () => this.erase().then(apply)],
+      'erase and crash': [2, applyAndCrash],
+      'apply during a scrub': [1, () => node.attempt((process) => this.applyDuringScrub(node, process))],
+      'look up hashes': [1, () => checkHashes(node, this)],
+    };
+  }
+
+  /** Ends some histories with a sequence that single steps rarely form. */
+  private async strikeErasure(node: StoreNode): Promise<void> {
+    const strikes = {
+      'crash after a rewrite': () => this.crashAfterRewrite(node),
+      'fetch a lost segment': () => this.fetchLostSegment(node),
+      spare: () => undefined,
+    };
+    const [name, strike] = this.pick(Object.entries(strikes));
+    this.steps.push(`${name} ${node.name}`);
+    await this.startAll();
+    await strike();
+    await this.startAll();
+    node.checkSurvivors();
+    checkFinished(node, this);
+  }
+
+  private async crashAfterRewrite(node: StoreNode): Promise<void> {
+    await this.erase();
+    const { disk } = node;
+    const rename = disk.rename.bind(disk);
+    disk.rename = async (from, to) => {
+      await rename(from, to);
+      if (to.endsWith('.log')) disk.crashAt = disk.operations + 1 + this.below(4);
+    };
+    await node.attempt((process) => node.erase(process));
+    disk.rename = rename;
+    checkHeaders(node);
+  }
+
+  /** The store fetches originals again, and restarts before it has erased them. */
+  private async fetchLostSegment(node: StoreNode): Promise<void> {
+    await node.attempt((process) => node.erase(process));
+    await node.stop();
+    const copy = this.pick(node.copies.filter(({ record }) => this.erasures.selected.has(record.index)));
+    if (copy !== undefined) await loseFile(node, copy.path);
+    node.countSurvivors();
+    await node.start();
+    await node.catchUp(true, 0);
+    await node.stop();
+  }
+
+  private async applyDuringScrub(node: StoreNode, process: Process): Promise<void> {
+    const erasing = node.erase(process);
+    await process.store.verify(() => nextTurn()).finally(() => erasing);
+  }
+
+  private async erase(): Promise<void> {
+    const { source, log, random } = this;
+    const { seq, stream = '' } = this.pick(log.filter(({ control }) => control === null));
+    const selection = this.pick<Partial<EraseControl>>([
+      { streams: [stream] },
+      { streams: [stream], upTo: seq },
+      { prefixes: [stream.slice(0, 3)] },
+      { seqs: [[seq, seq + this.below(4)]] },
+      { seqs: [[source.seq, source.seq]] },
+    ]);
+    const record = source.eraseRecord(selection);
+    this.steps.push(`  record ${record.index} erases ${JSON.stringify(record.control)}`);
+    log.push(record);
+    this.erasures.add(record.control as EraseControl);
+    for (const node of this.nodes) if (random() < 0.8) await node.catchUp(random() < 0.9);
   }
 
   private async append(units: number): Promise<void> {
@@ -119,7 +218,8 @@ class History implements World {
       const entryAt = (at: number) => ({
         ...{ id: `id-${source.seq + 1}`, stream, version: head + at + 1 },
         ...(count > 1 && { part: [at + 1, count] as const }),
-        message: 'x'.repeat(1 + this.below(random() < 0.1 ? 3_000 : 100)),
+        message:
+          'x'.repeat(1 + this.below(random() < 0.1 ? 3_000 : 100)) + (this.erases ? secretOf(source.seq + 1) : ''),
       });
       log.push(...source.entries(count, entryAt));
     }
@@ -204,12 +304,21 @@ class History implements World {
       before = nodes.map(({ process }) => process);
       for (const node of nodes) await node.catchUp(true).then(() => checkScrub(node, this));
       const isDamaged = ({ process }: StoreNode) =>
-        process?.drops[0] || process?.store.damage.lacksIndex || process?.store.damage.holes[0];
+        process?.drops[0] ||
+        process?.store.damage.lacksIndex ||
+        process?.store.damage.holes[0] ||
+        process?.store.erasure.isPending;
       for (let ticks = 0; ticks < 200 && nodes.some(isDamaged); ticks += 1) await this.pass(1);
     }
     for (const node of nodes) await checkReads(node, this);
     for (const node of nodes) node.checkSurvivors();
     checkHealed(nodes, this);
+    if (this.erases)
+      for (const node of nodes) {
+        checkFinished(node, this);
+        checkFinishes(node, this);
+        await checkHashes(node, this);
+      }
   }
 
   private async pass(ticks: number): Promise<void> {
@@ -222,7 +331,7 @@ class History implements World {
           const fate = isHostile ? random() : 1;
           if (fate < 0.05) continue;
           if (fate < 0.1) messages.push(sent);
-          const message = fate < 0.4 ? falsified(sent.message) : sent.message;
+          const message = fate < 0.4 ? falsified(sent.message, this.erasures.newest) : sent.message;
           await nodes.find(({ name }) => name === sent.to)?.receive(message, sent.from);
         }
     }
@@ -239,9 +348,12 @@ class History implements World {
   }
 }
 
-/** As from a node whose log differs, and does not know it yet. */
-function falsified(message: WireMessage): WireMessage {
-  if (message.type !== 'entries') return message;
+/**
+ * As from a node whose log differs, and does not know it yet. Records before an erase record stay true, because
+ * no checksum can verify a copy with blanks, and a master erases only while no member differs.
+ */
+function falsified(message: WireMessage, erasureIndex: number): WireMessage {
+  if (message.type !== 'entries' || message.prevIndex < erasureIndex) return message;
   const other = (bytes: Uint8Array) => Buffer.from(Buffer.from(bytes).toString().replace('"x', '"!'));
   return { ...message, records: message.records.map((record) => ({ ...record, bytes: other(record.bytes) })) };
 }

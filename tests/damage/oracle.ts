@@ -3,7 +3,8 @@ import { crc32 } from 'node:zlib';
 import type { LogRecord } from '#protocol/record';
 import type { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
 
-const HEADER = 40;
+export const HEADER = 40;
+export const MAGIC = Buffer.from([0xff, 0x52, 0x4c, 0xfe]);
 const SECTOR = 4_096;
 
 export interface Copy {
@@ -24,16 +25,24 @@ export function segmentsOf(disk: CrashingFileSystem): string[] {
 
 export const firstIndexOf = (path: string) => Number(/\d+/.exec(path)?.[0]);
 
-/** The records up to `lastIndex` that the segments should have, ascending. */
-export function copiesOn(disk: CrashingFileSystem, log: readonly LogRecord[], lastIndex: number): Copy[] {
+/**
+ * The records up to `lastIndex` that the segments should have, ascending.
+ * @param formAt returns the record or its blank, for the frame with which the bytes begin
+ */
+export function copiesOn(
+  disk: CrashingFileSystem,
+  log: readonly LogRecord[],
+  lastIndex: number,
+  formAt: (record: LogRecord, bytes: Buffer) => LogRecord,
+): Copy[] {
   const paths = segmentsOf(disk);
   return paths.flatMap((path, at) => {
     const [bytes, first, next] = [readableOf(disk, path), firstIndexOf(path), paths[at + 1]];
     const last = Math.min(lastIndex, next === undefined ? Infinity : firstIndexOf(next) - 1);
-    const ofNext =
-      next === undefined ? 'absent' : isHeader(readableOf(disk, next), 24, last + 1) ? 'intact' : 'damaged';
+    const ofNext = next === undefined ? 'absent' : hasChecksumAt(readableOf(disk, next), last) ? 'intact' : 'damaged';
     let [end, hasHeader] = [HEADER, isHeader(bytes, 24, first)];
-    return log.slice(first - 1, last).map((record) => {
+    return log.slice(first - 1, last).map((written) => {
+      const record = formAt(written, bytes.subarray(end));
       const [frame, hasChecksum] = [bytes.subarray(end, end + HEADER + record.bytes.length), hasHeader];
       end += HEADER + record.bytes.length;
       hasHeader = isHeader(frame, 8, record.index);
@@ -49,6 +58,11 @@ export function copiesOn(disk: CrashingFileSystem, log: readonly LogRecord[], la
       };
     });
   });
+}
+
+/** Whether a segment's header tells the checksum at the record before it. An erasure may have detached it. */
+function hasChecksumAt(segment: Buffer, index: number): boolean {
+  return isHeader(segment, 24, index + 1) && segment.readUInt16LE(30) === 0;
 }
 
 function readableOf(disk: CrashingFileSystem, path: string): Buffer {

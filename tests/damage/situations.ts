@@ -1,8 +1,6 @@
 /** Names the rare states of a disk, so that a test can assert that its seeds reach them. */
-import { firstIndexOf, hasStrayCopy, isHeader, segmentsOf } from './oracle';
+import { firstIndexOf, hasStrayCopy, isHeader, MAGIC, segmentsOf } from './oracle';
 import type { StoreNode, World } from './store-node';
-
-const MAGIC = Buffer.from([0xff, 0x52, 0x4c, 0xfe]);
 
 /** For each misplaced frame, by how many bytes it passes the end of its file. */
 function overhangsOf({ disk, copies, acked }: StoreNode): number[] {
@@ -44,6 +42,7 @@ export function situationsOf(node: StoreNode, { first, nodes }: World): string[]
     'a crash follows the renaming of an unreadable segment': disk
       .paths()
       .some((path) => path.endsWith('.log.new') && !segments.includes(path.slice(0, -4))),
+    'a crash leaves a header detached': segments.some((path) => disk.contentOf(path)[30] === 1),
     'a damaged store is opened on a full disk': damaged.length > 0 && disk.space < Infinity,
     'a store is opened while reads fail': segments.some((path) => disk.readErrorsOf(path).length > 0),
   };

@@ -12,6 +12,7 @@ import { isDamage, isOutOfResources, isTransient } from '#storage/storage-fault'
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { openOrSalvageOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
+import { type Erasures, Forms } from './erasures';
 import { blamedFiles, excuseReadErrors, renameManifest } from './faults';
 import {
   type Copy,
@@ -32,6 +33,7 @@ export interface World {
   readonly log: readonly LogRecord[];
   /** Seq of the first entry that no trim has removed. */
   readonly first: number;
+  readonly erasures: Erasures;
   readonly now: number;
   readonly random: Random;
   readonly sizes: SmallSizes;
@@ -43,7 +45,7 @@ export interface World {
   send(from: string, to: string, message: WireMessage): void;
 }
 
-interface Process {
+export interface Process {
   readonly store: DiskLogStore;
   readonly repairer: Repairer;
   readonly snapshots: SnapshotExchange;
@@ -63,6 +65,9 @@ export class StoreNode {
   /** The sectors at which most reads fail, or did so until a write cured them. */
   erraticSectors: { readonly path: string; readonly start: number }[] = [];
   excuses: Excuses = { from: Infinity, lostFrom: Infinity, explainedTo: 0, isMarkerExact: true };
+  /** The sectors that the disk has written to the wrong place. */
+  readonly strays: Buffer[] = [];
+  private readonly forms: Forms;
   /** Entries that only a fault or a trim may take from the disk. */
   private survivors: readonly LogRecord[] = [];
   private storeId: string | null = null;
@@ -70,25 +75,28 @@ export class StoreNode {
   constructor(
     readonly name: string,
     private readonly world: World,
-  ) {}
+  ) {
+    this.forms = new Forms(world.erasures);
+  }
 
   get copies() {
-    return copiesOn(this.disk, this.world.log, this.acked);
+    return copiesOn(this.disk, this.world.log, this.acked, this.forms.formAt);
   }
 
   /** Accepts what a fault has destroyed, and adds what the store has written. */
   countSurvivors(): void {
     const disk = this.disk.copy();
     disk.endReadErrors();
-    const intact = copiesOn(disk, this.world.log, this.acked).filter(({ isIntact }) => isIntact);
+    const intact = copiesOn(disk, this.world.log, this.acked, this.forms.formAt).filter(({ isIntact }) => isIntact);
     this.survivors = intact.map(({ record }) => record).filter(({ control }) => control === null);
   }
 
   /** No retained entry was overwritten or truncated, even while it could not be read. */
   checkSurvivors(): void {
     const retained = this.survivors.filter(({ seq }) => seq >= this.world.first);
-    const found = new Set(survivorsOn(this.disk, retained));
-    const seqs = retained.filter((record) => !found.has(record)).map(({ seq }) => seq);
+    const forms = retained.flatMap((record) => this.world.erasures.formsOf(record));
+    const found = new Set(survivorsOn(this.disk, forms).map(({ index }) => index));
+    const seqs = retained.filter(({ index }) => !found.has(index)).map(({ seq }) => seq);
     assert.ok(seqs.length === 0, `destroyed: ${this.name} has no bytes of the entries ${seqs.join()}`);
   }
 
@@ -216,13 +224,19 @@ export class StoreNode {
     await this.start();
   }
 
-  /** Appends the rest of the log, one unit at a time. */
-  catchUp(savesCommit: boolean): Promise<void> {
-    const { log } = this.world;
+  /**
+   * Appends the rest of the log, one unit at a time.
+   * @param peerIndex the newest erasure that the sending node has applied. By default it has all or none.
+   */
+  catchUp(savesCommit: boolean, peerIndex?: number): Promise<void> {
+    const { log, erasures, random } = this.world;
+    const appliedIndex = peerIndex ?? (erasures.newest > 0 && random() < 0.5 ? erasures.newest : 0);
     return this.attempt(async ({ store }) => {
       while (this.acked < log.length) {
         const [number, count] = log[this.acked]?.part ?? [1, 1];
-        const records = log.slice(this.acked, this.acked + 1 + count - number);
+        const unit = log.slice(this.acked, this.acked + 1 + count - number);
+        const records = unit.map((record) => erasures.after(appliedIndex, record));
+        for (const record of records) this.forms.note(record);
         await store.append(records);
         for (const record of records) store.opened.append(record);
         this.acked += records.length;
@@ -242,12 +256,22 @@ export class StoreNode {
       snapshots.tick(this.world.now);
       repairer.tick();
       await store.pruneSetAside(null);
+      // The stores erase at different times, so a hole meets peers with originals and peers with blanks.
+      const erases = store.erasure.isPending && (!this.world.isHostile || this.world.random() < 0.15);
+      const erasing = erases ? this.erase(process) : null;
       for (const drop of process.drops.splice(0))
         await store.dropUpTo(drop.index, drop.isExact).catch((error: unknown) => {
           process.drops.push(drop);
           process.faults.push(error);
         });
+      if (erasing !== null) await erasing;
     });
+  }
+
+  /** Applies the committed erase records. Never rejects. */
+  async erase({ store, faults }: Process): Promise<void> {
+    if (store.damage.holes.some(({ isCopied }) => isCopied)) this.world.met.add('a hole is filled with blanks');
+    await store.erase().catch((error: unknown) => faults.push(error));
   }
 
   receive(message: WireMessage, from: string): Promise<void> {
