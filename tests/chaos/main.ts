@@ -26,6 +26,7 @@ import { startBrokers } from './brokers';
 import { FIXED_ROLES, promotableNodes } from './cast';
 import { ChaosClients } from './chaos-clients';
 import { ChaosCluster } from './chaos-cluster';
+import { Eraser } from './eraser';
 import { LAST_ACT } from './faults/fault';
 import { LastAct } from './faults/last-act';
 import { ChaosNemesis } from './faults/nemesis';
@@ -33,6 +34,7 @@ import { Observer } from './observer';
 import { pageOf } from './page';
 import { Product } from './product';
 import { type ChaosRun, describe, summarize } from './report';
+import { Secrets } from './secrets';
 import { TailReaders } from './tail-readers';
 import { Trimmer } from './trimmer';
 import { ChaosView } from './view';
@@ -127,12 +129,14 @@ function endOnSignal(stop: () => Promise<void>): void {
 class Chaos {
   private readonly startedAt = performance.now();
   private readonly history = new History();
+  private readonly secrets = new Secrets();
   private readonly observer: Observer;
   private readonly clients: ChaosClients;
   private readonly nemesis: ChaosNemesis;
   private readonly lastAct: LastAct;
   private readonly readers: TailReaders;
   private readonly trimmer: Trimmer;
+  private readonly eraser: Eraser;
   private readonly journal: Journal;
   private readonly actors: Actors;
   private findings: readonly Finding[] = [];
@@ -146,8 +150,8 @@ class Chaos {
   ) {
     const random = new SeededRandom(seed);
     const clock = () => this.elapsedMs;
-    const { history } = this;
-    this.observer = new Observer(cluster, clock);
+    const { history, secrets } = this;
+    this.observer = new Observer(cluster, clock, secrets);
     this.clients = new ChaosClients(cluster, history, random.split('clients'), clock);
     const view = new ChaosView({ cluster, observer: this.observer });
     const parts = { cluster, observer: this.observer, random: random.split('nemesis'), clock, say };
@@ -160,7 +164,8 @@ class Chaos {
       errorClass: cluster.product.library.RlogError,
     });
     this.journal = journal;
-    this.readers = new TailReaders(cluster, journal, random.split('readers'));
+    this.readers = new TailReaders({ cluster, journal, secrets, random: random.split('readers') });
+    this.eraser = new Eraser({ cluster, journal, secrets, random: random.split('erasures') });
     this.trimmer = new Trimmer({ ...parts, random: random.split('trims') }, view);
     this.actors = new Actors({ ...parts, journal, trimmer: this.trimmer, random: random.split('actors') });
   }
@@ -191,6 +196,7 @@ class Chaos {
       entries: this.log.length,
       tails: this.readers.counts,
       trims: this.trimmer.done,
+      erasures: this.eraser.done,
       deaths: this.cluster.deaths,
       violation,
     };
@@ -201,8 +207,9 @@ class Chaos {
       this.observer.start();
       this.clients.start();
       this.trimmer.start();
+      this.eraser.start();
       this.actors.start();
-      for (const { running } of [this.actors, this.observer, this.clients, this.readers, this.trimmer])
+      for (const { running } of [this.actors, this.observer, this.clients, this.readers, this.trimmer, this.eraser])
         running.catch(() => {
           this.isBroken = true;
         });
@@ -210,9 +217,11 @@ class Chaos {
       await this.nemesis.run(this.elapsedMs + ms, () => this.isBroken);
       await this.nemesis.run(this.elapsedMs + ms, () => this.isBroken || this.hasEnoughUpdates);
       await this.nemesis.heal();
-      await Promise.all([this.actors.stop(), this.clients.stop(), this.trimmer.stop()]);
+      await Promise.all([this.actors.stop(), this.clients.stop(), this.trimmer.stop(), this.eraser.stop()]);
       if (this.isBroken) await Promise.all([this.observer.stop(), this.readers.stop()]);
       await this.converge();
+      await this.eraser.checkFolders();
+      this.secrets.restoreIn(this.journal.calls);
       // The tails stay open for the last act; `untilLevel` checks their progress.
       const calls = this.journal.calls.map((call) =>
         call.operation === 'tail' ? { ...call, until: call.until ?? this.elapsedMs } : call,
@@ -239,6 +248,7 @@ class Chaos {
     await this.nemesis.act(LAST_ACT, () => this.lastAct.strike());
     await this.nemesis.heal();
     await this.converge();
+    await this.eraser.checkFolders();
     this.lastAct.judge(this.log);
     this.history.judge(this.log);
     // What was committed before is in the new branch, too, so nobody has anything to drop.

@@ -9,6 +9,7 @@ import type { Entry } from '#protocol/entry';
 import { logIdOf } from '#protocol/identity';
 import { Violation } from '#simulator/checks/violation';
 import type { ChaosCluster } from './chaos-cluster';
+import type { Secrets } from './secrets';
 
 export interface Look {
   /** Milliseconds since the beginning of the run. */
@@ -39,6 +40,7 @@ export class Observer {
   constructor(
     private readonly cluster: ChaosCluster,
     private readonly clock: () => number,
+    private readonly secrets: Secrets,
   ) {}
 
   start(): void {
@@ -74,12 +76,16 @@ export class Observer {
     return this.places.get(node)?.seq ?? 0;
   }
 
-  /** The whole log as the node has it: what was trimmed as it was seen before. */
+  /** The whole log as the node has it: what was trimmed as it was seen before, and no erased entry blank. */
   async entriesOf(node: string): Promise<Entry[]> {
     const answer = await this.cluster.ask(node, { path: '/messages', withinMs: READ_MS });
     const { 'rlog-log': log = '', 'rlog-first': first = 1 } = answer.headers;
     const trimmed = Array.from({ length: Number(first) - 1 }, (_, at) => this.known(String(log), at + 1));
-    return [...trimmed, ...(JSON.parse(answer.text) as Entry[])];
+    return [...trimmed, ...this.entriesIn(answer.text)];
+  }
+
+  private entriesIn(text: string): Entry[] {
+    return (JSON.parse(text) as Entry[]).map(this.secrets.originalOf);
   }
 
   /** Trimmed entries are committed, so every branch of the log has them. */
@@ -132,7 +138,7 @@ export class Observer {
       this.places.set(node, { log, seq: 0 });
       return;
     }
-    const entries = JSON.parse(answer.text) as Entry[];
+    const entries = this.entriesIn(answer.text);
     for (const [at, entry] of entries.entries()) this.check({ node, log }, entry, from + at);
     this.places.set(node, { log, seq: place.seq + entries.length });
   }

@@ -23,6 +23,8 @@ export interface ChaosRun extends Answers {
   readonly tails: TailCounts;
   /** Trims that took effect. */
   readonly trims: number;
+  /** Erasures that are known to be committed. */
+  readonly erasures: number;
   readonly deaths: readonly { readonly node: string; readonly how: string; readonly said: string }[];
   /** What was broken; null: nothing. */
   readonly violation: string | null;
@@ -53,6 +55,7 @@ export interface Summary {
   /** What the readers that follow the log were sent. */
   readonly tails: TailCounts;
   readonly trims: number;
+  readonly erasures: number;
   /** How often another node gave the next safe acknowledgement. */
   readonly masterChanges: number;
   /**
@@ -99,6 +102,7 @@ export function summarize(run: ChaosRun): Summary {
     entries: run.entries,
     tails: run.tails,
     trims: run.trims,
+    erasures: run.erasures,
     masterChanges: safe.filter(({ to }, at) => at > 0 && to !== safe[at - 1]?.to).length,
     worstBlockedMs: Math.round(worst),
     deaths: run.deaths.map(({ node, how }) => `${node}: ${how}`),
@@ -126,7 +130,7 @@ export function describe(summary: Summary): string {
     ...rows,
     `  plain HTTP attempts: ${outcomes.map(([name, count]) => `${count} ${name}`).join(', ')}`,
     `  readers: ${summary.tails.connections} connections, ${summary.tails.events} events${resets.join('')}`,
-    `  trims: ${summary.trims}; changes of master: ${summary.masterChanges}`,
+    `  trims: ${summary.trims}; erasures: ${summary.erasures}; changes of master: ${summary.masterChanges}`,
     `  longest time without a safe acknowledgement: ${summary.worstBlockedMs} ms`,
     ...describeAnswers(summary.answers),
     ...summary.deaths.map((death) => `  ended by itself: ${death}`),

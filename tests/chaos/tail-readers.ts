@@ -11,6 +11,7 @@ import type { SeededRandom } from '#simulator/seeded-random';
 import type { Journal } from './answers/journal';
 import { RETRY_MS } from './answers/rules';
 import type { ChaosCluster } from './chaos-cluster';
+import type { Secrets } from './secrets';
 import { TailCopy, type TailKind } from './tail-copy';
 
 const LEVEL_MS = 60_000;
@@ -30,13 +31,20 @@ const READERS: readonly TailKind[] = [
   { name: 'tail-3', committed: false, namesLog: false },
 ];
 
+interface TailParts {
+  readonly cluster: ChaosCluster;
+  readonly journal: Journal;
+  readonly secrets: Secrets;
+  readonly random: SeededRandom;
+}
+
 export class TailReaders {
   readonly running: Promise<unknown>;
   private readonly readers: readonly TailReader[];
   private readonly stopping = new AbortController();
 
-  constructor(cluster: ChaosCluster, journal: Journal, random: SeededRandom) {
-    this.readers = READERS.map((kind) => new TailReader(kind, { cluster, journal, random: random.split(kind.name) }));
+  constructor(parts: TailParts) {
+    this.readers = READERS.map((kind) => new TailReader(kind, { ...parts, random: parts.random.split(kind.name) }));
     this.running = Promise.all(this.readers.map((reader) => reader.run(this.stopping.signal)));
     this.running.catch(() => undefined);
   }
@@ -75,11 +83,7 @@ class TailReader {
 
   constructor(
     private readonly kind: TailKind,
-    private readonly parts: {
-      readonly cluster: ChaosCluster;
-      readonly journal: Journal;
-      readonly random: SeededRandom;
-    },
+    private readonly parts: TailParts,
   ) {
     this.copy = new TailCopy(kind);
   }
@@ -109,7 +113,7 @@ class TailReader {
   }
 
   private take(event: TailEvent): void {
-    const data = JSON.stringify(event.type === 'entry' ? event.entry : event);
+    const data = JSON.stringify(event.type === 'entry' ? this.parts.secrets.originalOf(event.entry) : event);
     this.copy.take(this.node, { type: event.type, id: event.token, data });
   }
 
