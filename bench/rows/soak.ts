@@ -2,7 +2,8 @@
  * Runs three promotable nodes under a mixed load with faults, for an hour or as long as was asked for, and
  * fails if a node leaks. Each interval has three parts:
  *
- * 1. Under load, one node loses its broker connections, and then the leadership is transferred.
+ * 1. Under load, one node loses its broker connections, and then the leadership is transferred. An erasure
+ *    runs beside both.
  * 2. The load goes on without faults. Only this part counts for the latency, and no request may fail in it.
  * 3. The load ends, and the nodes are probed.
  *
@@ -17,6 +18,7 @@ import { digits } from '../digits';
 import { MachineWatch, worstPauses } from '../recorders/disturbances';
 import { recorderEnv } from '../recorders/preload';
 import type { BenchContext, Measurement, Row } from '../row';
+import { Erasures } from '../soak/erasures';
 import { Faults } from '../soak/faults';
 import { expectSameLogs, probe, READERS_MAX } from '../soak/probes';
 import { MEMORY_TITLE, measurementOf, type Sample, worstOf } from '../soak/results';
@@ -63,9 +65,13 @@ async function run(context: BenchContext, parts: Soak): Promise<Measurement> {
   const count = Math.max(INTERVALS_MIN, Math.round(minutes));
   const seconds = (minutes * 60) / count;
   const samples: Sample[] = [];
+  const erasures = new Erasures(cluster);
   await workload.fill();
+  await erasures.store();
   for (let number = 1; number <= count; number += 1) {
-    const strike = () => (number <= count / 2 ? faults.changeMaster() : faults.spareMaster());
+    const strike = async (): Promise<void> => {
+      await Promise.all([number <= count / 2 ? faults.changeMaster() : faults.spareMaster(), erasures.eraseNext()]);
+    };
     const sample = { ...(await interval(parts, seconds, strike)), minute: digits((number * seconds) / 60) };
     samples.push(sample);
     const { minute, p50, p99, memoryMib, nodes } = sample;
@@ -76,9 +82,10 @@ async function run(context: BenchContext, parts: Soak): Promise<Measurement> {
   await workload.expectEachEntryOnce();
   await untilWell(cluster);
   await expectSameLogs(cluster.nodes);
+  await erasures.expectErased();
   const load = [
     `${minutes} minutes of ${RATE} appends/s, w=majority; ${samples.at(-1)?.head} entries at the end`,
-    `${faults.summary}; ${workload.tally.summary}`,
+    `${faults.summary}, ${erasures.summary}; ${workload.tally.summary}`,
   ];
   for (const line of load) context.say(line);
   expectNone(growthViolations(samples));

@@ -87,7 +87,13 @@ async function leaveAfterData(url: string, accept: string): Promise<void> {
 }
 
 async function backUp(node: Visited): Promise<void> {
-  const bytes = await buffer(await open(`${node.url}/backup?since=${node.since}`, '*/*'));
+  const since = (position: string) => open(`${node.url}/backup?since=${position}`, '*/*');
+  const response = await since(node.since).catch((error: unknown) => {
+    // No increment crosses an erasure, so a new chain begins.
+    if (error instanceof Refusal && error.message.includes('entries were erased')) return since('commit');
+    throw error;
+  });
+  const bytes = await buffer(response);
   const position = /"end":(\{[^}]*\})/.exec(bytes.subarray(bytes.lastIndexOf('\n{"records":')).toString())?.[1];
   if (position === undefined) throw new Error('the backup has no trailer');
   const { index, epoch, reign } = JSON.parse(position) as BackupEnd['end'];
