@@ -26,6 +26,7 @@ import { badNode } from './rows/bad-node';
 import { budget } from './rows/budget';
 import { clientPolicy } from './rows/client-policy';
 import { crowds } from './rows/crowds';
+import { erase } from './rows/erase';
 import { failover } from './rows/failover';
 import { failoverBreak } from './rows/failover-break';
 import { failoverPause } from './rows/failover-pause';
@@ -86,6 +87,7 @@ const NAMED_ROWS: readonly Row[] = [
   sizing,
   scale,
   backup,
+  erase,
   amqpAppends,
   relay,
   streamCost,

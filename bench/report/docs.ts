@@ -49,6 +49,7 @@ const README = 'bench/README.md';
 const BLOCKS: readonly Block[] = [
   { row: 'catch-up', page: MANUAL, ids: /^catch-up/, table: resultsTable },
   { row: 'backup', page: MANUAL, ids: /^(backup|restore)/, table: resultsTable },
+  { row: 'erase', page: MANUAL, ids: /^erase/, table: resultsTable },
   { row: 'failover-break', page: README, ids: /^failover-break-/, table: resultsTable },
   { row: 'scale', page: README, ids: /^scale:/, table: scaleTable },
   { row: 'soak', page: README, ids: /^soak/, table: resultsTable },

@@ -64,7 +64,7 @@ export const backup: Row = {
   },
 };
 
-class BackupFiles {
+export class BackupFiles {
   private readonly rlog: string;
   private readonly file: string;
   private readonly restored: string;
@@ -87,10 +87,11 @@ class BackupFiles {
     return Math.round(Number(readFileSync(`${this.file}.cjs.kib`, 'utf8')) / 1_024);
   }
 
-  async writeList(): Promise<void> {
+  /** Lists the entries of the selection whose seq is a multiple of `every`. */
+  async writeList(selection: { readonly prefix?: string } = {}, every = ERASED_EVERY): Promise<void> {
     const lines: string[] = [];
-    for await (const { seq, id } of new RlogClient({ urls: [this.cluster.master.url] }).read())
-      if (seq % ERASED_EVERY === 0) lines.push(JSON.stringify({ seq, id }));
+    for await (const { seq, id } of new RlogClient({ urls: [this.cluster.master.url] }).read(selection))
+      if (seq % every === 0) lines.push(JSON.stringify({ seq, id }));
     writeFileSync(this.list, lines.join('\n'));
   }
 

@@ -172,7 +172,7 @@ async function filled(context: BenchContext, { entryOf }: TenantLog, entries: nu
 }
 
 /** Resolves when every node holds and has indexed the whole log. A build without the index reports no figure. */
-async function indexed(cluster: BenchCluster): Promise<void> {
+export async function indexed(cluster: BenchCluster): Promise<void> {
   await cluster.agreed();
   for (const node of cluster.nodes)
     await eventually(`${node.id} has indexed its log`, async () => !(await node.health()).filterIndex?.pendingEntries);
