@@ -55,7 +55,7 @@ export class ErasurePass {
   constructor(
     private readonly parts: ErasureParts,
     readonly erasures: readonly ErasureRecord[],
-    readonly substituted: readonly OpenHole[],
+    private readonly substituted: readonly OpenHole[],
     private readonly windowRecords = WINDOW_RECORDS,
   ) {
     this.index = (erasures.at(-1) as ErasureRecord).index;

@@ -19,7 +19,6 @@ import { keepSpare, SPARE_BASE } from '../format/base';
 import { BASE, CHECKPOINT } from '../format/files';
 import { type Pause, pauseFor } from '../io/pacing';
 import { removeSmallFile } from '../io/small-file';
-import type { OpenHole } from '../repair/holes';
 import { REPAIR } from '../repair/plan';
 import type { Snapshots } from '../snapshots/snapshots';
 import type { StoreChanges } from './changes';
@@ -43,6 +42,8 @@ export class Erasing {
   private applied: FinishedErasure[] = [];
   /** The pass that is under way, or that waits for an obstacle to go. */
   private pass: ErasurePass | null = null;
+  /** The holes' `substituteCount` when `pass` was planned. */
+  private substituteCount = 0;
   /** Why the last run has failed. It counts as passed once `bytesLeft` has changed. */
   private obstacle: { readonly message: string; readonly bytesLeft: number | undefined } | null = null;
   private running: Promise<readonly FinishedErasure[]> | null = null;
@@ -117,6 +118,8 @@ export class Erasing {
     const pass = await this.nextPass();
     this.pass = pass;
     await pass.run();
+    // The search for targets skips every hole with a substitute, even if the pass has not examined that one.
+    if (this.substituteCount !== this.parts.holes.substituteCount) return this.apply();
     this.pass = null;
     this.parts.snapshots.forgetOutgoing();
     this.appliedIndex = pass.index;
@@ -126,16 +129,16 @@ export class Erasing {
   /** Resolves with the pass that has been waiting, unless a further erase record or substitute has arrived. */
   private async nextPass(): Promise<ErasurePass> {
     const { outline, holes, windowRecords } = this.parts;
+    if (this.substituteCount !== holes.substituteCount) this.pass = null;
+    this.substituteCount = holes.substituteCount;
     const substituted = holes.open.filter(({ substitute }) => substitute !== undefined);
     // The node that has supplied a substitute may not have finished the earlier erasures.
     const certainIndex = outline.erasureAt(substituted[0]?.before.index);
     if (certainIndex < this.appliedIndex) await this.reopenAfter(certainIndex);
     const erasures = await this.readPending();
     const { index } = erasures.at(-1) as ErasureRecord;
+    if (this.pass?.index === index) return this.pass;
     const within = substituted.filter(({ after }) => after.index < index);
-    const { pass } = this;
-    const isKnown = (hole: OpenHole): boolean => pass?.substituted.includes(hole) === true;
-    if (pass?.index === index && within.every(isKnown)) return pass;
     return new ErasurePass(this.parts, erasures, within, windowRecords);
   }
 

@@ -137,6 +137,7 @@ export class Filling {
     const bytes = kept.reduce((sum, { before, after }) => sum + after.offset - before.offset, 0);
     if (!isBeforeErasure || !hasBlank || bytes > SUBSTITUTE_BYTES_MAX) return;
     hole.substitute = records;
+    holes.substituteCount += 1;
     indexes.fill(this.kinded(records));
   }
 

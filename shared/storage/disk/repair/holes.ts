@@ -78,6 +78,8 @@ interface HoleParts extends StoreParts {
 }
 
 export class Holes {
+  /** A counter that rises whenever a hole gets a substitute. */
+  substituteCount = 0;
   /** The holes in ascending order. Dropped holes stay here until `open` removes them. */
   private known: OpenHole[] = [];
   /** The last call of `findNewHoles`. The calls run one at a time. */

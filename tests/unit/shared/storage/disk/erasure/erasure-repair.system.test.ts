@@ -50,6 +50,19 @@ test('holes whose peers have only blanks are filled by the erasure, without a tr
   expect(ends[0]).toEqual(ends[1]);
 });
 
+test('a substitute that arrives during the search for targets is written before the erasure finishes', async () => {
+  const log = await clinicLog();
+  const { fileSystem, store } = await withHoles(log, [3, 4]);
+  const propose = store.filters.propose.bind(store.filters);
+  jest.spyOn(store.filters, 'propose').mockImplementationOnce(async (range, search) => {
+    await offer(store, blanked(log.records));
+    return propose(range, search);
+  });
+  await store.erase();
+  expect(filesWith(fileSystem, SECRET)).toEqual([]);
+  await expectErased(fileSystem, store, log.records);
+});
+
 test('a copy that fails the checksum is refused if it has no blank, or if no erasure is pending', async () => {
   const pending = await clinicLog();
   const { store } = await withHoles(pending, [17]);
