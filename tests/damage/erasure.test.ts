@@ -24,7 +24,8 @@ test.each([
 test.each([
   ['a crash has left the plan of a repair unfinished', 34],
   ['a substitute has blanks of an older window', 145],
-])('a finished store has no trace although %s', async (_, offset) => {
+  ['a crash has left an empty set-aside folder', 612],
+])('a store finishes, and has no trace, although %s', async (_, offset) => {
   expect([...(await run(offset))]).toContain('an erasure is finished');
 });
 
