@@ -75,8 +75,12 @@ export interface Erasure {
   readonly upTo: number;
   /** The number of matching entries after `upTo`, which are kept. */
   readonly later: number;
-  /** Why it is not known whether the selection has ever matched. */
+  /** Names the part of the selection that has matched nothing, which `before` allows. */
   readonly warning?: string;
+  /** The record index of the newest erasure, which the nodes log with `by`, or 0 if there is none. */
+  readonly index: number;
+  /** The members that have not finished the earlier erasures. Only a dry run can resolve with any. */
+  readonly unfinished: readonly UnfinishedMember[];
   /** The copies that no erasure reaches, besides backups and the broker's files. */
   readonly copies: {
     readonly standbys: readonly string[];
@@ -84,12 +88,6 @@ export interface Erasure {
     readonly committedStream: string | null;
     readonly rejectedQueue: string | null;
   };
-}
-
-/** The answer of a node, which is the body of a problem while `unfinished` names a member. */
-interface Answer extends Erasure {
-  readonly index?: number;
-  readonly unfinished?: readonly UnfinishedMember[];
 }
 
 const ERASE: Names<EraseOptions> = {
@@ -127,7 +125,7 @@ export async function erase(nodes: Nodes, options: EraseOptions): Promise<Erasur
   const deadlineMs = performance.now() + timeoutMs;
   let last = first;
   while (last.error !== null) {
-    onProgress?.(last.answer.unfinished ?? []);
+    onProgress?.(last.answer.unfinished);
     const leftMs = deadlineMs - performance.now();
     if (leftMs <= 0) {
       const problem = { ...first.error?.problem, ...last.error.problem, status: 504 };
@@ -135,9 +133,10 @@ export async function erase(nodes: Nodes, options: EraseOptions): Promise<Erasur
     }
     last = (await poll(nodes, { index: first.answer.index, timeoutMs: Math.min(POLL_MS, leftMs) }, signal)) ?? last;
   }
-  const { entries, trimmed, streams, hasMoreStreams, names, notices, upTo, later, warning } = first.answer;
+  const { entries, trimmed, streams, hasMoreStreams, names, notices, upTo, later, warning, index } = first.answer;
+  const { unfinished, copies } = last.answer;
   const rare = { ...(hasMoreStreams && { hasMoreStreams }), ...(warning !== undefined && { warning }) };
-  return { entries, trimmed, streams, names, notices, upTo, later, ...rare, copies: last.answer.copies };
+  return { entries, trimmed, streams, names, notices, upTo, later, ...rare, index, unfinished, copies };
 }
 
 /** @throws TypeError for a value that JSON would change or drop, since the call could then erase more */
@@ -152,7 +151,8 @@ function bodyOf({ before, list, headers, ...others }: EraseOptions): string {
 }
 
 interface Polled {
-  readonly answer: Answer;
+  /** The node's answer, which is the body of a problem while a member has not finished. */
+  readonly answer: Erasure;
   /** The node's report that some members have not finished, or null if all have. */
   readonly error: TimeoutError | null;
 }
@@ -167,16 +167,16 @@ async function ask(nodes: Nodes, spec: RequestSpec, options: CallOptions): Promi
 }
 
 async function* polledIn(reply: Reply): AsyncGenerator<Polled, void> {
-  if (reply.status !== 504) return yield { answer: await reply.json<Answer>(), error: null };
+  if (reply.status !== 504) return yield { answer: await reply.json<Erasure>(), error: null };
   const error = await reply.refusal();
   if (!isUnfinishedErasure(error)) throw error;
-  yield { answer: error.problem as unknown as Answer, error };
+  yield { answer: error.problem as unknown as Erasure, error };
 }
 
 /** Asks the master once more. Resolves with null if no master answers, as during a failover. */
 async function poll(
   nodes: Nodes,
-  { index, timeoutMs }: { readonly index: number | undefined; readonly timeoutMs: number },
+  { index, timeoutMs }: { readonly index: number; readonly timeoutMs: number },
   signal: AbortSignal | undefined,
 ): Promise<Polled | null> {
   await pause(PAUSE_MS, signal, nodes.clock);

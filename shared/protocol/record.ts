@@ -152,8 +152,6 @@ export interface EraseControl {
   /** No prefix is empty. */
   readonly prefixes?: readonly string[];
   readonly seqs?: readonly (readonly [from: number, to: number])[];
-  /** The names of the headers from which the master has derived `seqs`. Their values may be secret. */
-  readonly headerNames?: readonly string[];
   /** Who has asked for the erasure, and how many entries the master has counted. Nodes only log these. */
   readonly by?: string;
   readonly count?: number;
@@ -309,7 +307,7 @@ function parseLine(index: number, bytes: Uint8Array): Fields {
 }
 
 function decodeErase(index: number, value: Fields): EraseControl {
-  const { seq, upTo, streams = [], prefixes = [], seqs = [], headerNames, by, count } = value;
+  const { seq, upTo, streams = [], prefixes = [], seqs = [], by, count } = value;
   const isName = (name: unknown): name is string => isString(name) && name !== '';
   // A range of seqs has the form of a `part`: two ascending numbers from 1 on.
   if (
@@ -325,7 +323,6 @@ function decodeErase(index: number, value: Fields): EraseControl {
     ...(streams.length > 0 && { streams }),
     ...(prefixes.length > 0 && { prefixes }),
     ...(seqs.length > 0 && { seqs }),
-    ...(isList(headerNames, isString) && { headerNames }),
     ...(isString(by) && { by }),
     ...(isCount(count) && { count }),
   };

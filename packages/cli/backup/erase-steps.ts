@@ -34,7 +34,7 @@ export function eraseSteps(
     [
       `If the broker serves this log alone, and ${names.appendsQueue} and all other queues are drained, clear its disk:`,
       'export its definitions, stop it, delete its data directory, start it, and import the definitions.',
-      "Otherwise the erased messages remain in RabbitMQ's files. See docs/operations/erasure.md.",
+      "Otherwise the erased messages remain in RabbitMQ's files. For a shared broker, see docs/operations/erasure.md.",
     ],
     [`Set LOG_ID=${log} on every node, also on absent ones.`],
     startStep,

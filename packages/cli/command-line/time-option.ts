@@ -27,6 +27,7 @@ export const untilField = settingField<Until | null>(seqOrTimeOf, null);
 
 /** The parser of `--before`. A time is rounded down, so that an erasure takes nothing that is later. */
 export const beforeField = settingField<number | Date | null>((text) => {
+  if (/^\s*\d+ ?m\s*$/i.test(text)) return wrong(text, 'could be months or minutes: end it with mo or min');
   const bound = seqOrTimeOf(text);
   if ('fault' in bound) return bound;
   return { value: 'seq' in bound.value ? bound.value.seq : bound.value.time };

@@ -13,7 +13,7 @@ import { confirmChange, YES } from '../command-line/consent';
 import { checkedField, FILTER_OPTIONS, HEADER_FILTER, SEPARATOR, streamsField } from '../command-line/entry-options';
 import { beforeField } from '../command-line/time-option';
 import { ErasureProgress } from '../erasure/progress';
-import { copiesText, NOTHING_LEFT, previewText, resultText, unfinishedText } from '../erasure/texts';
+import { copiesText, nothingLeftText, previewText, resultText, unfinishedText } from '../erasure/texts';
 import { changing } from '../io/interrupt';
 import { EXIT, lineOf, WrongUse } from '../io/outcome';
 import { entryCount, notify } from '../io/output';
@@ -39,7 +39,11 @@ const PROGRAM = defineProgram({
       'the entries in this file, one {"seq":7,"id":"a"} per line; - is stdin',
       textField(null),
     ),
-    '--before': selector('SEQ|TIME', 'only the entries below this seq, or older than a time or an age', beforeField),
+    '--before': selector(
+      'SEQ|TIME',
+      'only the entries below this seq, or older than a time or an age such as 90d',
+      beforeField,
+    ),
     '--notice': selector('TYPE', 'append an event of this type to each erased stream', checkedField(idFault)),
     '--no-notice': flag('append no such event'),
     '--dry-run': flag('only count the entries, and show some of their streams'),
@@ -66,7 +70,7 @@ export const ERASE = defineCommand(PROGRAM, async ({ values }, context) => {
   const counted = await new Waits(context).retried(context.log.erase({ ...request, dryRun: true }));
   const isDryRun = values['--dry-run'];
   const hasWork = counted.entries + counted.trimmed + counted.notices > 0;
-  const preview = hasWork ? previewText(counted, request) : NOTHING_LEFT;
+  const preview = hasWork ? previewText(counted, request) : nothingLeftText(counted, request);
   await output.say(preview);
   if (counted.warning !== undefined) notify(context, counted.warning);
   if (isDryRun) {
@@ -113,7 +117,7 @@ async function requestIn(values: Values, { host }: Context): Promise<EraseOption
       'choose --notice TYPE, which gives each erased stream an event for its read models, or --no-notice',
     );
   const list = path === null ? null : await readListedEntries(path, host);
-  const user = host.environment.USER ?? host.environment.USERNAME ?? '';
+  const user = host.environment.USER ?? host.environment.LOGNAME ?? host.environment.USERNAME ?? '';
   return { ...filter, ...given({ list, before, by: idFault(user) === null ? user : null }), notice: notice ?? false };
 }
 

@@ -17,7 +17,10 @@ export class ErasureProgress {
       this.told.set(node, reason);
       notifyOfWait(this.local, inOneLine(`${node}: ${reason}`));
     }
-    const states = members.map(({ node, bytesLeft }) => (bytesLeft ? `${node} (${sizeOf(bytesLeft)} left)` : node));
-    this.local.host.progress(inOneLine(`erasing on ${states.join(', ')}`));
+    const states = members.map(({ node, isReachable, bytesLeft }) => {
+      if (!isReachable) return `${node} (unreachable)`;
+      return bytesLeft ? `${node} (${sizeOf(bytesLeft)} left)` : node;
+    });
+    this.local.host.progress(inOneLine(`erasing: waiting for ${states.join(', ')}`));
   }
 }

@@ -1,27 +1,59 @@
 /** Words the preview and the result of `rlog erase`. */
-import type { EraseSelection, Erasure } from '#client/erase';
+import type { EraseOptions, Erasure } from '#client/erase';
 import { entryCount, inOneLine } from '../io/output';
 
-export const NOTHING_LEFT = 'Nothing is left to erase.';
-
-export function previewText(count: Erasure, { prefix = [], before }: EraseSelection): string {
-  const { names, streams, notices } = count;
-  const bound = before instanceof Date ? ` from before ${before.toISOString()}` : '';
-  const openEnded = [prefix].flat().find((each) => /[A-Za-z0-9]$/.test(each));
+export function nothingLeftText({ unfinished }: Erasure, { notice }: EraseOptions): string {
+  const nodes = unfinished.map(({ node }) => node).join(', ');
   return [
-    `This erases ${amountOf(count)}${bound}${names.length > 0 ? ':' : '.'}`,
+    'Nothing is left to erase.',
+    ...(notice ? ['A stream that was erased earlier gets no further notice. If it lacks one, append that event.'] : []),
+    ...(nodes === ''
+      ? []
+      : [inOneLine(`An earlier erasure has not finished on ${nodes}, which may still have the data.`)]),
+  ].join('\n');
+}
+
+export function previewText(count: Erasure, options: EraseOptions): string {
+  const { names, streams } = count;
+  return [
+    `This erases ${amountOf(count)}${boundOf(options)}${names.length > 0 ? ':' : '.'}`,
     ...names.map((name) => `  ${inOneLine(name)}`),
     ...(streams > names.length ? [`  and ${streams - names.length} more`] : []),
-    ...(openEnded === undefined ? [] : [`A prefix is plain text: ${openEnded} also matches ${openEnded}0.`]),
-    ...(notices > 0 ? [`${streamCount(notices)} will get a notice.`] : []),
+    ...prefixLines(count, options),
+    ...noticeLines(count, options),
     'There is no undo. Messages and headers go; ids, types and stream names stay.',
   ].join('\n');
+}
+
+function boundOf({ before }: EraseOptions): string {
+  if (before === undefined) return '';
+  return before instanceof Date ? ` from before ${before.toISOString()}` : ` below the seq ${before}`;
+}
+
+/** Warns of a prefix that ends inside a word, if possible with a longer word that it has really matched. */
+function prefixLines({ names }: Erasure, { prefix = [] }: EraseOptions): string[] {
+  const examples = [prefix]
+    .flat()
+    .filter((each) => /[A-Za-z0-9]$/.test(each))
+    .map((each) => {
+      const longerWord = new RegExp(`^${RegExp.escape(each)}[A-Za-z0-9]+`);
+      return { each, found: names.map((name) => longerWord.exec(name)?.[0]).find((word) => word !== undefined) };
+    });
+  const example = examples.find(({ found }) => found !== undefined) ?? examples[0];
+  if (example === undefined) return [];
+  return [`A prefix is plain text: ${example.each} also matches ${example.found ?? `${example.each}0`}.`];
+}
+
+function noticeLines({ notices }: Erasure, { notice, list, headers }: EraseOptions): string[] {
+  if (notices === 0) return [];
+  const caveat = (list ?? headers) === undefined ? '' : ', even where other entries stay';
+  return [inOneLine(`${streamCount(notices)} will get the notice ${notice}${caveat}.`)];
 }
 
 export function resultText(erased: Erasure): string {
   const done =
     erased.entries + erased.trimmed > 0
-      ? `Erased ${amountOf(erased)}. No member has the data.`
+      ? `Erased ${amountOf(erased)}. No member has them. The nodes log this erasure with the index ${erased.index}.`
       : 'Every member has finished all erasures.';
   return [done, ...laterLines(erased)].join('\n');
 }
@@ -42,7 +74,7 @@ export function copiesText({ standbys, removed, committedStream, rejectedQueue }
     ...(rejectedQueue === null ? [] : [`the rejected queue ${rejectedQueue}`]),
     'read models and snapshots that your programs have stored',
   ];
-  const head = "These copies are not the members', and may still have the data (docs/operations/erasure.md):";
+  const head = 'Other copies may still have the data (docs/operations/erasure.md):';
   return [head, ...copies.map((copy) => `  ${inOneLine(copy)}`)].join('\n');
 }
 

@@ -6,8 +6,8 @@
  * they must, because a record may select only by what a blank keeps.
  */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
+import { TIME_EXAMPLE } from '#process/iso-time';
 import type { EraseControl } from '#protocol/record';
 import type { MasterPort } from '../ports';
 import { type Dropped, droppedOf } from './dropped';
@@ -33,18 +33,17 @@ export interface ErasurePlan {
 /** The number of streams that are looked up in one turn of the event loop. */
 const LOOKUPS_PER_TURN = 256;
 
-const MAY_BE_ERASED =
-  'no entry has these headers now. An earlier erasure may have removed them, but a misspelt value looks the same';
-
 /**
  * Rejects with a `ProblemError` if the request cannot be carried out, or with a `StorageError`.
  * @param head the log's last seq, which must be committed
+ * @param wasErased whether this master has erased the same selection by headers before
  */
 export async function planErasure(
   request: EraseRequest,
   head: number,
   log: Log,
   signal: AbortSignal,
+  wasErased = false,
 ): Promise<ErasurePlan> {
   const { reader, erasureFacts: facts } = log;
   const upTo = request.upTo ?? head;
@@ -53,12 +52,18 @@ export async function planErasure(
   const tally = new Tally(request, { first, upTo });
   const finder = new MatchFinder(reader, facts, signal, (entry) => tally.add(entry));
   await finder.find(request, head);
-  const earlier = (): AsyncIterable<EraseControl> => facts.erasuresUpTo(log.erasure().index);
   const seqs = { dropped: finder.droppedSeq, upTo: Math.min(upTo, request.beforeSeq - 1) };
-  const dropped = await droppedOf(request, seqs, { reader, earlier: earlier() });
-  const unmatched = unmatchedOf(request, tally, dropped);
-  const mayBeErased = unmatched !== null && request.headers !== null && (await hasErasedBy(request.headers, earlier()));
-  if (unmatched !== null && !mayBeErased) throw neverMatched(unmatched, tally, seqs.dropped);
+  const dropped = await droppedOf(request, seqs, { reader, earlier: facts.erasuresUpTo(log.erasure().index) });
+  const unmatched = wasErased ? null : unmatchedOf(request, tally, dropped);
+  // With `upTo`, a count has matched the headers. A former master may then have erased them for this request.
+  const mayMatchNothing = request.hasBefore || (request.headers !== null && request.upTo !== null);
+  if (unmatched !== null && !mayMatchNothing) throw neverMatched(unmatched, request, tally, seqs.dropped);
+  const records = recordsOf(request, tally, dropped, first);
+  // A year or a date without hyphens reads as such a seq, and would select everything.
+  if (records.length > 0 && Number.isFinite(request.beforeSeq) && request.beforeSeq > head + 1)
+    throw notErasable(
+      `before is the seq ${request.beforeSeq}, but the log ends with ${head}. Write a time like ${TIME_EXAMPLE}`,
+    );
   const noticed = request.notice === null ? [] : await noticedOf(request, tally, dropped, log);
   const { entries, trimmed, later, lastSeqs, hasMoreStreams, sample } = tally;
   return {
@@ -71,10 +76,10 @@ export async function planErasure(
       notices: noticed.length,
       upTo,
       later,
-      ...(mayBeErased && { warning: MAY_BE_ERASED }),
+      ...(unmatched !== null && { warning: `no entry matches ${unmatched.what}` }),
     },
     noticed,
-    records: recordsOf(request, tally, dropped, first),
+    records,
   };
 }
 
@@ -88,7 +93,7 @@ interface Unmatched {
 
 /** Every stream and prefix has to match by itself, so that a misspelt one does not pass beside the others. */
 function unmatchedOf(request: EraseRequest, tally: Tally, dropped: Dropped): Unmatched | null {
-  if (request.hasBefore || request.list !== null) return null;
+  if (request.list !== null) return null;
   if (request.headers !== null) return tally.hasMatch ? null : { what: 'these headers', isCertain: false };
   const streams = [...tally.unmatched.streams].filter((stream) => !dropped.lastSeqs.has(stream));
   const what = [
@@ -98,19 +103,18 @@ function unmatchedOf(request: EraseRequest, tally: Tally, dropped: Dropped): Unm
   return what.length === 0 ? null : { what: what.join(' or '), isCertain: streams.length > 0 };
 }
 
-/** Returns whether an erasure has selected by the same names of headers. The log does not keep their values. */
-async function hasErasedBy(headers: object, erasures: AsyncIterable<EraseControl>): Promise<boolean> {
-  for await (const { headerNames } of erasures) if (isDeepStrictEqual(headerNames, namesOf(headers))) return true;
-  return false;
-}
-
-function namesOf(headers: object): string[] {
-  return Object.keys(headers).sort();
-}
-
-function neverMatched({ what, isCertain }: Unmatched, tally: Tally, droppedSeq: number): ProblemError {
+function neverMatched(
+  { what, isCertain }: Unmatched,
+  { headers }: EraseRequest,
+  tally: Tally,
+  droppedSeq: number,
+): ProblemError {
   const sentences = [`no entry matches ${what}, so nothing was erased`];
-  if (tally.hasBookkeeping) sentences.push("A consumer's positions and fences cannot be erased");
+  if (tally.hasBookkeeping && !tally.hasMatch) sentences.push("A consumer's positions and fences cannot be erased");
+  if (headers !== null)
+    sentences.push(
+      'Erased entries have no headers. If you are repeating an erasure, rlog doctor shows whether it has finished',
+    );
   if (!isCertain && droppedSeq > 0)
     sentences.push(
       `The trimmed entries up to ${droppedSeq} cannot be searched. If they may match, erase with before ${droppedSeq + 1}`,
@@ -151,9 +155,5 @@ function recordsOf(request: EraseRequest, tally: Tally, dropped: Dropped, first:
     throw notErasable(
       `the entries lie in more than ${RANGES_MAX} ranges of seqs: erase the older ones first, with before`,
     );
-  return rangeRecords(
-    [...dropped.ranges, ...tally.ranges],
-    first,
-    headers === null ? {} : { headerNames: namesOf(headers) },
-  );
+  return rangeRecords([...dropped.ranges, ...tally.ranges], first);
 }

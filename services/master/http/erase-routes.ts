@@ -16,6 +16,7 @@ import { waitSignal } from '#http/wait-signal';
 import { JSON_MEMBERS_MAX } from '#protocol/bounded-json';
 import { ERASE_LIST_MAX } from '#protocol/limits';
 import type { UnfinishedNode } from '../core/events';
+import { ErasedHeaders } from '../erasure/erased-headers';
 import { appendNotices } from '../erasure/notices';
 import { type ErasurePlan, planErasure } from '../erasure/plan';
 import { refusalOf } from '../erasure/refusal';
@@ -60,10 +61,11 @@ interface Wait {
 export function addEraseRoutes(router: Router, parts: Parts): void {
   const { master, waits, stopping } = parts;
   const counts = new ConcurrencyLimit(COUNTS_MAX, 'erasures are being counted');
+  const erased = new ErasedHeaders();
   router.post('/log/erase', async (ctx) => {
     const signal = waitSignal(ctx.res, stopping);
     await waits.of('erasures wait').within(async () => {
-      const wait = await counts.within(() => begin(ctx, parts, signal));
+      const wait = await counts.within(() => begin(ctx, parts, erased, signal));
       if (wait !== null) await answerOnceFinished(ctx, wait, parts, signal);
     });
   });
@@ -84,15 +86,22 @@ export function addEraseRoutes(router: Router, parts: Parts): void {
 /**
  * Commits the request's erasure, and returns what to wait for. It answers a dry run, and then returns null.
  */
-async function begin(ctx: Context, { master, bounds }: Parts, signal: AbortSignal): Promise<Wait | null> {
+async function begin(
+  ctx: Context,
+  { master, bounds }: Parts,
+  erased: ErasedHeaders,
+  signal: AbortSignal,
+): Promise<Wait | null> {
   const request = await readRequest(ctx, bounds);
-  const plan = await planErasure(request, await committedHead(ctx, master, signal), master, signal);
+  const head = await committedHead(ctx, master, signal);
+  const plan = await planErasure(request, head, master, signal, erased.has(request));
   if (request.isDryRun) {
-    ctx.body = { ...plan.count, copies: master.erasureFacts.copies() };
+    ctx.body = { ...plan.count, ...master.erasure(), copies: master.erasureFacts.copies() };
     return null;
   }
   const by = request.by === undefined ? ctx.ip : `${request.by} at ${ctx.ip}`;
   const index = await commit(plan, { notice: request.notice, by }, master);
+  if (plan.count.entries + plan.count.trimmed > 0) erased.add(request);
   return { index, timeoutMs: request.timeoutMs ?? WAIT_MS, count: plan.count };
 }
 

@@ -13,7 +13,7 @@ export const ERASURE_COUNT_FIELDS = {
   notices: WHOLE.describe('The streams that get a notice.'),
   upTo: WHOLE.describe('The last seq that was counted. No later entry is erased.'),
   later: WHOLE.describe('The matching entries after `upTo`, which are kept.'),
-  warning: z.string().exactOptional().describe('Why it is not known whether the selection has ever matched.'),
+  warning: z.string().exactOptional().describe('Names the part of the selection that has matched nothing.'),
 };
 
 const UNFINISHED = z.strictObject({

@@ -38,15 +38,15 @@ testWithPrivateNode('a new virtual host clears the files of classic queues, and 
   if ('path' in rabbitmq4) process.env.PATH = rabbitmq4.path;
   const broker = (await PrivateNode.launch()) as PrivateNode;
   const brokerUrl = Object.assign(new URL(broker.url), {
-    username: 'rlog-user',
+    username: 'rlog',
     password: 'pw',
     pathname: '/clinics',
   }).href;
   const env = { QUEUE_TYPE: 'classic', APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true', LOG_NAME: 'rlog' };
   await onCluster({ brokerUrl, secondaries: ['secondary-1', 'secondary-2'], env }, async (cluster) => {
-    await broker.ctl('add_user', 'rlog-user', 'pw');
+    await broker.ctl('add_user', 'rlog', 'pw');
     await broker.ctl('add_vhost', 'clinics');
-    await broker.ctl('set_permissions', '--vhost', 'clinics', 'rlog-user', '.*', '.*', '.*');
+    await broker.ctl('set_permissions', '--vhost', 'clinics', 'rlog', '.*', '.*', '.*');
     const neighbour = await connect(broker.url);
     const theirs = await neighbour.createConfirmChannel();
     await theirs.assertQueue('theirs', { durable: true });

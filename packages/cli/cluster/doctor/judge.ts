@@ -243,7 +243,7 @@ function* diskProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
 function* erasureProblems(nodes: readonly AnsweringNode[]): ReturnType<Problems> {
   const obstacles = new Map<string, string | undefined>();
   for (const { node, isReachable, obstacle } of nodes.flatMap(({ health }) => health.unerased ?? []))
-    obstacles.set(node, obstacle ?? (isReachable ? undefined : 'The master does not hear it.'));
+    obstacles.set(node, obstacle ?? (isReachable ? undefined : 'It is unreachable.'));
   for (const { node, erasing } of nodes.map(({ health }) => health))
     if (erasing !== undefined) obstacles.set(node, erasing.obstacle ?? obstacles.get(node));
   for (const [node, obstacle] of obstacles) {

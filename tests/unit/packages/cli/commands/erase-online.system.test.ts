@@ -50,6 +50,8 @@ test.each([
   ['--prefix clinic --notice gone --no-notice --yes', {}, 2, 'mutually exclusive'],
   ['--prefix clinic --notice gone --before 3 --yes', {}, 2, 'does not go with --before'],
   ['--prefix clinic --before 2017-01-01T00:00 --no-notice --yes', {}, 2, 'a zone'],
+  ['--prefix clinic --before 20170101 --no-notice --yes', {}, 1, 'is the seq 20170101, but the log ends with 4'],
+  ['--prefix clinic --before 3m --no-notice --yes', {}, 2, 'months or minutes'],
   ['--prefix clinic --list - --no-notice --yes', {}, 2, '--list does not go with'],
   ['--prefix clinic --no-notice', {}, 2, 'no terminal'],
   ['--prefix clinic --no-notice', { answer: 'y' }, 1, 'not confirmed'],
@@ -85,6 +87,18 @@ test.each(['--prefix clinic-7.', '--stream clinic-7.a', '--header of=clinic-7.a'
   },
 );
 
+test('a misspelt header fails after an erasure by another value', async () => {
+  expect((await erase('--header of=clinic-7.a --no-notice --yes')).code).toBe(0);
+  const ran = await erase('--header of=clinic7.b --no-notice --yes');
+  expect(ran).toMatchObject({ code: 1, complaints: expect.stringContaining('no entry matches these headers') });
+});
+
+test('the preview names a longer word that the prefix has matched, and a notice beside kept entries', async () => {
+  expect((await erase('--prefix clin --dry-run')).out).toContain('clin also matches clinic.');
+  const { out } = await erase('--header of=clinic-7.b --notice gone --dry-run');
+  expect(out).toContain('1 stream will get the notice gone, even where other entries stay.');
+});
+
 test('a command that fails after its notices adds none when it is repeated', async () => {
   jest.spyOn(master.node, 'erase').mockResolvedValueOnce({ outcome: 'differs', nodes: ['secondary-1'] });
   const line = '--prefix clinic-7. --notice forgotten --yes';
@@ -110,6 +124,7 @@ test('an unfinished member gives the exit code 5, also if nothing is left to era
     complaints: expect.stringContaining('secondary-1: the disk \\u001b[31mis full'),
   });
   expect(ran.out + ran.complaints).not.toMatch(/No member has|\p{Cc}\[/u);
+  expect((await erase('--stream clinic-7.a --dry-run')).out).toContain('has not finished on secondary-1');
   const { code, complaints } = await erase('--stream none --before 1 --no-notice --timeout 0 --json');
   expect([code, JSON.parse(complaints.trim().split('\n').at(-1))]).toMatchObject([5, { entries: 0, unfinished }]);
 });

@@ -113,16 +113,12 @@ describe('a selection that has never matched', () => {
     [{ stream: 'consumer' }, 'positions and fences cannot be erased'],
   ])('fails with %j, unless it has before', async (body, cause) => {
     await expect(plan(body)).rejects.toThrow(new RegExp(`^nothing-selected: .*${cause}`));
-    expect((await plan({ ...body, before: 1 })).records).toEqual([]);
+    const warning = expect.stringContaining('no entry matches');
+    expect(await plan({ ...body, before: 1 })).toMatchObject({ records: [], count: { warning } });
   });
 
-  test('gets only a warning once an erasure has selected by the same names of headers', async () => {
-    await log.append({ stream: 'b', headers: { customer: 'ann@example.com', shop: '1' } });
-    earlier = (await plan({ headers: { shop: '1', customer: 'ann@example.com' } })).records;
-    expect(JSON.stringify(earlier)).not.toContain('ann@');
-    const repeated = await plan({ headers: { customer: 'bob@example.com', shop: '1' } });
-    expect(repeated).toMatchObject({ count: { warning: expect.stringContaining('misspelt') }, records: [] });
-    await expect(plan({ headers: { custmer: 'bob@example.com', shop: '1' } })).rejects.toThrow('nothing-selected');
+  test('passes with headers that a count has matched, because a former master may have erased them', async () => {
+    expect(await plan({ ...OF_7, upTo: 2 })).toMatchObject({ count: { warning: expect.any(String) }, records: [] });
   });
 });
 

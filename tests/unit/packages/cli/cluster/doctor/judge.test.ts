@@ -106,7 +106,7 @@ it.each<[string, Examined[], string]>([
   [
     'an erasure that waits for a member',
     [node('master', { unerased: [{ node: 'a', isReachable: false }] })],
-    'disk fault: a has not finished an erasure, and may still hold the entries. The master does not hear it.',
+    'disk fault: a has not finished an erasure, and may still hold the entries. It is unreachable.',
   ],
   [
     'an erasure that is blocked',
