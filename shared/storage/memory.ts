@@ -6,6 +6,7 @@
  * asynchronously.
  */
 import { randomBytes } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { EntryContent } from '#protocol/entry';
 import { ErasureSelection, erasureAt } from '#protocol/erasure';
 import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
@@ -36,6 +37,9 @@ import {
 import { seqOfGeneratedId, seqOfNamed, takeRecords } from './record-kind';
 import { closedFault } from './storage-fault';
 import { checkExtends } from './store-identity';
+
+/** The number of records that an erasure examines in one turn of the event loop. */
+const ERASED_PER_TURN = 2_048;
 
 /** The base without the salt for the hashes of ids. This store keeps the ids themselves. */
 type MemoryBase = Omit<LogBase, 'salt'>;
@@ -105,6 +109,7 @@ export class MemoryLogStore implements LogStore {
   rewriteCount = 0;
   /** The index of the newest erase record that has been applied. */
   private erasedIndex: number;
+  private erasing: Promise<readonly FinishedErasure[]> | null = null;
   private closed = false;
 
   /** @param kept the state of a closed store of this process. By default the store is new and empty. */
@@ -244,27 +249,47 @@ export class MemoryLogStore implements LogStore {
     return { finishedIndex, appliedIndex: finishedIndex, isPending };
   }
 
-  async erase(): Promise<readonly FinishedErasure[]> {
+  erase(): Promise<readonly FinishedErasure[]> {
+    this.erasing ??= this.applyErasures().finally(() => (this.erasing = null));
+    return this.erasing;
+  }
+
+  private async applyErasures(): Promise<readonly FinishedErasure[]> {
     this.checkOpen();
-    const { records, running, outline, baseIndex, named } = this;
+    const { outline, named } = this;
     const pending = outline.erasuresBetween(this.erasedIndex, this.hardState.commit);
-    if (pending.length === 0) return [];
-    const erasures = pending.map((index) => erasureAt(outline, index, records[index - baseIndex - 1]));
+    const last = pending.at(-1);
+    if (last === undefined) return [];
+    const erasures = pending.map((index) => erasureAt(outline, index, this.records[index - this.baseIndex - 1]));
     const selection = new ErasureSelection(erasures.map(({ control }) => control));
-    for (const [at, record] of records.entries()) {
+    await this.filters.withdraw({ first: 1, last: outline.seqAt(last) });
+    for (let from = 1; from < last; from += ERASED_PER_TURN) {
+      this.blank(selection, Math.max(from, this.baseIndex + 1), Math.min(from + ERASED_PER_TURN, last));
+      await nextTurn();
+      this.checkOpen();
+    }
+    if (this.baseIndex > 0)
+      for (const [id, { index }] of named)
+        if (index <= this.baseIndex && selection.mayName(outline.seqAt(index)))
+          named.set(id, { index, value: UNKNOWN_TEXT });
+    this.erasedIndex = last;
+    this.filters.resume();
+    return erasures.map(finishedErasureOf);
+  }
+
+  /** Blanks the selected entries from the index `from` to just before `end`, and continues the running CRC. */
+  private blank(selection: ErasureSelection, from: number, end: number): void {
+    const { records, running, named, baseIndex } = this;
+    for (let at = from - baseIndex - 1; at < end - baseIndex - 1; at += 1) {
+      const record = records[at] as LogRecord;
       const blank = selection.changes(record) ? selection.blankOf(record) : null;
       records[at] = blank ?? record;
       running[at] = runningAfter(blank ?? record, running[at - 1] ?? this.base.running);
-      if (blank?.id && named.get(blank.id)?.index === blank.index)
+      if (blank === null) continue;
+      this.rewriteCount += 1;
+      if (blank.id !== null && named.get(blank.id)?.index === blank.index)
         named.set(blank.id, { index: blank.index, value: UNKNOWN_TEXT });
     }
-    for (const [id, { index }] of named)
-      if (index <= baseIndex && selection.mayName(outline.seqAt(index))) named.set(id, { index, value: UNKNOWN_TEXT });
-    this.erasedIndex = pending.at(-1) as number;
-    this.rewriteCount += 1;
-    await this.filters.withdraw({ first: 1, last: outline.seqAt(this.erasedIndex) });
-    this.filters.resume();
-    return erasures.map(finishedErasureOf);
   }
 
   /** Does nothing, because this store never sets records aside. */

@@ -225,6 +225,7 @@ export class DiskLogStore implements LogStore {
         flushableIndex,
         read,
         isErasing,
+        isErasurePending: () => this.erasure.isPending,
         renew: (abandonment) => this.renew(abandonment),
       },
       changes,

@@ -17,14 +17,14 @@ import { type ErasureParts, obstacleFault } from '../erasure/parts';
 import { ErasurePass } from '../erasure/pass';
 import { keepSpare, SPARE_BASE } from '../format/base';
 import { BASE, CHECKPOINT } from '../format/files';
-import { type Pause, pauseFor } from '../io/pacing';
+import { type Pause, pauseFor, type Resting } from '../io/pacing';
 import { removeSmallFile } from '../io/small-file';
 import { REPAIR } from '../repair/plan';
 import type { Snapshots } from '../snapshots/snapshots';
 import type { StoreChanges } from './changes';
 
-/** While the log grows, an erasure rests this many times as long as it has worked. */
-const REST_FACTOR = 4;
+/** All members erase at once, and may share a machine. So an erasure rests more than the filter index does. */
+const RESTING: Resting = { factor: 5, msMax: 40 };
 /** A pass takes no further erase record once its selections have this size. */
 const SELECTION_BYTES_MAX = 8 * 2 ** 20;
 
@@ -101,7 +101,7 @@ export class Erasing {
       seenIndex = log.lastIndex;
       return seenIndex !== before;
     };
-    this.rest = pauseFor(hasGrown, REST_FACTOR, closed);
+    this.rest = pauseFor(hasGrown, RESTING, closed);
     try {
       if (this.isErasing) await this.apply();
       await this.finish();

@@ -35,6 +35,8 @@ interface RepairingParts extends StoreParts {
   readonly renew: (abandonment: Abandonment) => Promise<void>;
   /** Returns whether the segments may still have entries that a committed erasure selects. */
   readonly isErasing: () => boolean;
+  /** Returns whether a set-aside folder may still have such entries. */
+  readonly isErasurePending: () => boolean;
 }
 
 export class Repairing {

@@ -58,6 +58,8 @@ interface FillingParts extends StoreParts {
   readonly abandon: (abandonment: Abandonment) => Promise<void>;
   /** Returns whether the segments may still have entries that a committed erasure selects. */
   readonly isErasing: () => boolean;
+  /** Returns whether a set-aside folder may still have such entries. */
+  readonly isErasurePending: () => boolean;
 }
 
 export class Filling {
@@ -154,7 +156,7 @@ export class Filling {
       const bytes = await withFile(location.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
       if (bytes !== null && (await this.fillFrom(hole, bytes))) return;
       // `narrow` does not check the CRC after the hole, so it would write the frames from before an erasure.
-      if (bytes !== null && !this.parts.isErasing() && (await this.narrow(hole, bytes, true))) return;
+      if (bytes !== null && !this.parts.isErasurePending() && (await this.narrow(hole, bytes, true))) return;
     }
     if (hole.joined === undefined) return;
     // The second of two joined holes has found no copy (see `fill`). They are separated again, so that the

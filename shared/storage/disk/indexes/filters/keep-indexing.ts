@@ -1,5 +1,5 @@
 /** Runs the work of a filter index in the background, at a pace that leaves the node to its appends. */
-import { pauseFor, rest } from '#storage/disk/io/pacing';
+import { pauseFor, type Resting, rest } from '#storage/disk/io/pacing';
 import { TrimmedError } from '#storage/log-store';
 import { isDamage, isRepairing } from '#storage/storage-fault';
 import { BATCH_ENTRIES, type FilterIndex } from './filter-index';
@@ -16,8 +16,8 @@ const BULK_ENTRIES = 200;
 /** The longest wait for a full batch. It is also the wait while the disk is short of space. */
 const LONG_WAIT_MS = 1_000;
 const RETRY_MS = 10_000;
-/** While the log grows, the index rests this many times as long as it has worked. */
-const REST_FACTOR = 2;
+/** Longer rests would let the index fall behind. */
+const RESTING: Resting = { factor: 2, msMax: 20 };
 
 /**
  * Keeps the index up to date until it is closed. Never rejects.
@@ -36,7 +36,7 @@ export async function keepIndexing(index: FilterIndex, onDamage?: (error: unknow
   let waitedAtSeq = 0;
   while (!index.closed.aborted) {
     const startSeq = index.lastSeq;
-    const pause = pauseFor(() => growth() > 0, REST_FACTOR, index.closed);
+    const pause = pauseFor(() => growth() > 0, RESTING, index.closed);
     const isIdle = startSeq === waitedAtSeq && index.status.pendingEntries === 0;
     const waitMs = await index.advance(pause, isIdle ? 'idle' : 'busy').then(
       (hasMore) => (hasMore ? 0 : index.status.obstacle === undefined ? WAIT_MS : LONG_WAIT_MS),
