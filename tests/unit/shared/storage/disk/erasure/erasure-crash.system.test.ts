@@ -78,16 +78,17 @@ test.each([17, ...beyondCiSample(5, 25, 32)])(
       for (const secret of [SECRET, OTHER_SECRET]) {
         const { fileSystem, store, records } = await clinicLog({ secret });
         const openFile = fileSystem.open.bind(fileSystem);
-        let [count, dropping] = [0, null];
+        const drops = [];
+        let count = 0;
         fileSystem.open = (path, mode) => {
           count += 1;
-          if (count === nth) dropping = store.dropUpTo(CONTROLS + seq, true);
+          if (count === nth) drops.push(store.dropUpTo(CONTROLS + seq, true));
           return openFile(path, mode);
         };
         await store.erase();
         fileSystem.open = openFile;
-        isLate = dropping === null;
-        await dropping;
+        isLate = drops.length === 0;
+        await Promise.all(drops);
         await expectErased(fileSystem, store, records);
         await store.close();
         // The pauses of an erasure follow the clock, so the checkpoint and the marker may be of different moments.

@@ -209,13 +209,12 @@ test('readers and the scrub see each entry whole while segments are replaced', a
 test('a close ends an erasure, and the next open continues it', async () => {
   const { fileSystem, store, records } = await clinicLog();
   const rename = fileSystem.rename.bind(fileSystem);
-  let closing = null;
   fileSystem.rename = (from, to) => {
-    if (to.endsWith('.log')) closing ??= store.close();
+    if (to.endsWith('.log')) void store.close();
     return rename(from, to);
   };
   await expect(store.erase()).rejects.toMatchObject({ code: 'closed' });
-  await closing;
+  await store.close();
   const reopened = await open(fileSystem);
   expect(await reopened.erase()).toEqual([{ index: ERASURE }]);
   await expectErased(fileSystem, reopened, records);
