@@ -30,8 +30,11 @@ test('the README has no other figure than these and the number of callers', () =
   expect(HEADLINES.replaceAll('64 callers', '').match(/\d+(?:[.,]\d+)*/g)).toHaveLength(SOURCES.length);
 });
 
-test('every table of the performance and benchmark pages comes from the same commit', () => {
-  const commits = ['docs/performance.md', 'bench/README.md'].flatMap((path) => pageAt(path).match(/\bCommit [^,]+/g));
+test('every table of the performance and benchmark pages comes from one commit, except that of the erasure', () => {
+  const withoutErasure = (path) => pageAt(path).replace(/<!-- erase:.*<!-- \/erase -->/s, '');
+  const commits = ['docs/performance.md', 'bench/README.md'].flatMap((path) =>
+    withoutErasure(path).match(/\bCommit [^,]+/g),
+  );
   expect([...new Set(commits)]).toEqual([expect.stringMatching(/^Commit [0-9a-f]{8}$/)]);
 });
 
