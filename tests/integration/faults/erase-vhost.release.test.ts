@@ -20,8 +20,9 @@ const SECRET = 'hunter2';
  */
 const MESSAGES = [SECRET, `${SECRET}${'x'.repeat(9_000)}`];
 const PAGE = readFileSync(join(ROOT, 'docs/operations/erasure.md'), 'utf8');
+/** The page's user is this broker's administrator, so the log gets another one. */
 const COMMANDS = [...PAGE.matchAll(/^rabbitmqctl (.*\bclinics\b.*)$/gm)].map(([, line]) =>
-  line.replaceAll("'", '').split(' '),
+  line.replace(' rlog ', ' rlog-user ').replaceAll("'", '').split(' '),
 );
 
 async function publish(url: string, queue: string, message: string, messageId: string): Promise<void> {
@@ -38,15 +39,15 @@ testWithPrivateNode('a new virtual host clears the files of classic queues, and 
   if ('path' in rabbitmq4) process.env.PATH = rabbitmq4.path;
   const broker = (await PrivateNode.launch()) as PrivateNode;
   const brokerUrl = Object.assign(new URL(broker.url), {
-    username: 'rlog',
+    username: 'rlog-user',
     password: 'pw',
     pathname: '/clinics',
   }).href;
   const env = { QUEUE_TYPE: 'classic', APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true', LOG_NAME: 'rlog' };
   await onCluster({ brokerUrl, secondaries: ['secondary-1', 'secondary-2'], env }, async (cluster) => {
-    await broker.ctl('add_user', 'rlog', 'pw');
+    await broker.ctl('add_user', 'rlog-user', 'pw');
     await broker.ctl('add_vhost', 'clinics');
-    await broker.ctl('set_permissions', '--vhost', 'clinics', 'rlog', '.*', '.*', '.*');
+    await broker.ctl('set_permissions', '--vhost', 'clinics', 'rlog-user', '.*', '.*', '.*');
     const neighbour = await connect(broker.url);
     const theirs = await neighbour.createConfirmChannel();
     await theirs.assertQueue('theirs', { durable: true });
