@@ -54,7 +54,7 @@ export interface UnfinishedMember {
   readonly isReachable: boolean;
   /** The bytes that the member has yet to rewrite, if it knows them. */
   readonly bytesLeft?: number;
-  /** What the member waits for. */
+  /** The reason why the member cannot go on, as a sentence. */
   readonly obstacle?: string;
 }
 

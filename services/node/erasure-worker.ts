@@ -26,7 +26,9 @@ interface ErasureWorkerParts {
 }
 
 export class ErasureWorker {
-  /** An error that is not transient leaves the state at `erasing`, because the role or the process then ends. */
+  /**
+   * An error that is not transient leaves the state at `erasing`, because the role or the process then ends.
+   */
   private state: 'idle' | 'awaiting-backup' | 'erasing' = 'idle';
   /** The number of attempts in a row that have finished no erase record. */
   private failures = 0;

@@ -1,13 +1,14 @@
 /**
  * Defines which entries an erasure selects, and what becomes of them.
  *
- * An `erase` control record (record.ts) names a selection. Once a node's saved commit index covers that record,
- * the node replaces each selected entry of its own copy by a *blank*. Until every node has done so, two copies
- * of a committed entry may differ in this one way.
+ * An `erase` control record (record.ts) names a selection. Once a node's saved commit index covers that
+ * record, the node replaces each selected entry of its own copy by a *blank*. Until every node has done so,
+ * two copies of a committed entry may differ in this one way.
  *
  * The running checksum starts again at each erase record, because a checksum over the original entries would
  * give a short secret away. From the newest erase record on, all nodes thus have equal checksums at once.
- * Before it, a checksum is *private*: it verifies its node's records, and must not be compared with another's.
+ * Before it, a checksum is *private*: it verifies its node's records, and must not be compared with
+ * another's.
  *
  * A selection consists of things that a blank keeps. So it can be applied again and in any order, and holds
  * nothing that would have to be erased itself.
@@ -42,8 +43,8 @@ function hasOnly(header: string, { headers = {} }: Content): boolean {
 }
 
 /**
- * Returns the entry with its message and headers replaced, by default with those of a blank. It keeps the name
- * of the grant that has appended it.
+ * Returns the entry with its message and headers replaced, by default with those of a blank. It keeps the
+ * name of the grant that has appended it.
  */
 export function erasedEntry(entry: Entry, { message, headers }: Content = { message: '' }): Entry {
   const writer = writerOf(entry);

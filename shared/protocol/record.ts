@@ -142,8 +142,8 @@ export interface FormatControl {
 
 /**
  * Once this record is committed, every node blanks the entries up to the seq `upTo` that are in one of the
- * `streams`, in a stream with one of the `prefixes`, or in one of the ranges `seqs`. A log's outline keeps only
- * `upTo`, so the rest has to be read from the record.
+ * `streams`, in a stream with one of the `prefixes`, or in one of the ranges `seqs`. A log's outline keeps
+ * only `upTo`, so the rest has to be read from the record.
  */
 export interface EraseControl {
   readonly control: 'erase';
@@ -152,7 +152,7 @@ export interface EraseControl {
   /** No prefix is empty. */
   readonly prefixes?: readonly string[];
   readonly seqs?: readonly (readonly [from: number, to: number])[];
-  /** Who has asked for the erasure, and how many entries the master has counted. Nodes only log these. */
+  /** The caller's name, and the number of entries that the master has counted. Nodes only log these. */
   readonly by?: string;
   readonly count?: number;
   readonly forced?: never;

@@ -325,8 +325,8 @@ export interface LogStore extends StreamLookups {
    * yields to appends. Concurrent calls share one run, and resolve with the records that it has finished. If
    * `erasure.isPending` afterwards, the caller calls again.
    *
-   * Rejects with a `StorageError`. After `full` or `repairing`, `erasure.obstacle` says what is in the way, and
-   * the call can be repeated.
+   * Rejects with a `StorageError`. After `full` or `repairing`, `erasure.obstacle` says what is in the way,
+   * and the call can be repeated.
    */
   erase(): Promise<readonly FinishedErasure[]>;
 

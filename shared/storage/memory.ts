@@ -277,7 +277,9 @@ export class MemoryLogStore implements LogStore {
     return erasures.map(finishedErasureOf);
   }
 
-  /** Blanks the selected entries from the index `from` to just before `end`, and continues the running CRC. */
+  /**
+   * Blanks the selected entries from the index `from` to just before `end`, and continues the running CRC.
+   */
   private blank(selection: ErasureSelection, from: number, end: number): void {
     const { records, running, named, baseIndex } = this;
     for (let at = from - baseIndex - 1; at < end - baseIndex - 1; at += 1) {

@@ -1,6 +1,6 @@
 /**
- * An operator who stores the entries of patients, and erases an earlier patient now and then, with the shipped
- * client. Each patient has a neighbour with a similar name, whose entries must stay.
+ * An operator who stores the entries of patients, and erases an earlier patient now and then, with the
+ * shipped client. Each patient has a neighbour with a similar name, whose entries must stay.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RlogClient } from '#client/client';

@@ -1,7 +1,7 @@
 /**
- * Knows the entries that a chaos run may erase, and which of them it has asked to erase. The checkers judge the
- * log as it was appended, so the blank of such an entry is turned back into its original before they see it.
- * Any other blank or change reaches them as it is.
+ * Knows the entries that a chaos run may erase, and which of them it has asked to erase. The checkers judge
+ * the log as it was appended, so the blank of such an entry is turned back into its original before they see
+ * it. Any other blank or change reaches them as it is.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from '#protocol/entry';

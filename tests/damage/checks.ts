@@ -126,8 +126,8 @@ export function checkHealed(nodes: readonly StoreNode[], { log, first, erasures 
 
 /**
  * Two holes before an erase record cannot heal. One reaches across the trim point: the other nodes may have
- * dropped its beginning, and their private checksums cannot verify the rest. The other has a copy with blanks,
- * which the erasure writes only once every hole has a copy and the id index is whole.
+ * dropped its beginning, and their private checksums cannot verify the rest. The other has a copy with
+ * blanks, which the erasure writes only once every hole has a copy and the id index is whole.
  */
 function isStuckBeforeErasure(
   { holes, lacksIndex }: Damage,

@@ -17,7 +17,9 @@ export function checkFinished({ name, disk, process, strays }: StoreNode, { eras
   }
 }
 
-/** A crash leaves no intact header that contradicts the frame before it, which an open would report as damage. */
+/**
+ * A crash leaves no intact header that contradicts the frame before it, which an open would report as damage.
+ */
 export function checkHeaders({ name, disk, copies }: StoreNode): void {
   const segments = segmentsOf(disk);
   for (const { record, path, end, hasHeader, nextHeader } of copies) {

@@ -78,7 +78,10 @@ export class Erasures {
     }
   }
 
-  /** Returns the running checksums of the original log that depend on any of these entries, with their indexes. */
+  /**
+   * Returns the running checksums of the original log that depend on any of these entries, with their
+   * indexes.
+   */
   private checksumsOver(erased: ReadonlySet<LogRecord>): Map<number, number> {
     const checksums = new Map<number, number>();
     let running = 0;
@@ -99,7 +102,9 @@ export class Forms {
 
   constructor(private readonly erasures: Erasures) {}
 
-  /** Returns the form of the frame with which `bytes` begin. A damaged frame has the form that was last seen. */
+  /**
+   * Returns the form of the frame with which `bytes` begin. A damaged frame has the form that was last seen.
+   */
   readonly formAt = (record: LogRecord, bytes: Buffer): LogRecord => {
     const forms = this.erasures.formsOf(record);
     if (forms.length === 1) return record;
@@ -130,8 +135,8 @@ function hashOf({ bytes, stream }: LogRecord): Buffer {
 }
 
 /**
- * Yields the numbers of a file that may be checksums, with their bytes. Four bytes at any offset of a long file
- * would match by chance.
+ * Yields the numbers of a file that may be checksums, with their bytes. Four bytes at any offset of a long
+ * file would match by chance.
  */
 function* checksumsIn(content: Buffer, path: string, isSegment: boolean): Generator<[number, Buffer]> {
   const numberAt = (at: number): [number, Buffer] => [content.readUInt32LE(at), content.subarray(at, at + 4)];

@@ -349,8 +349,8 @@ class History implements World {
 }
 
 /**
- * As from a node whose log differs, and does not know it yet. Records before an erase record stay true, because
- * no checksum can verify a copy with blanks, and a master erases only while no member differs.
+ * As from a node whose log differs, and does not know it yet. Records before an erase record stay true,
+ * because no checksum can verify a copy with blanks, and a master erases only while no member differs.
  */
 function falsified(message: WireMessage, erasureIndex: number): WireMessage {
   if (message.type !== 'entries' || message.prevIndex < erasureIndex) return message;

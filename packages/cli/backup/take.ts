@@ -36,8 +36,8 @@ const POLL_MS = 200;
 /** The pause before all nodes are asked again, while they apply an erasure. */
 const ERASURE_POLL_MS = 1_000;
 /**
- * The number of failovers and erasures that a backup survives. Each of them restarts the download, so a master
- * that keeps crashing would otherwise keep the command running forever.
+ * The number of failovers and erasures that a backup survives. Each of them restarts the download, so a
+ * master that keeps crashing would otherwise keep the command running forever.
  */
 const FAILOVERS_MAX = 3;
 
@@ -139,8 +139,8 @@ async function takeAcrossFailovers(
 }
 
 /**
- * Tries one node after another until one delivers a valid backup. If none does, throws a refusal for a pending
- * erasure, or else the last failure.
+ * Tries one node after another until one delivers a valid backup. If none does, throws a refusal for a
+ * pending erasure, or else the last failure.
  */
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
   const { required, context } = task;

@@ -1,6 +1,6 @@
 /**
- * Models how a store applies the erase records of its log (`LogStore.erase`). It blanks a few entries at a time,
- * newest first, so that crashes, fetches and repairs meet a mixture of blanks and originals.
+ * Models how a store applies the erase records of its log (`LogStore.erase`). It blanks a few entries at a
+ * time, newest first, so that crashes, fetches and repairs meet a mixture of blanks and originals.
  *
  * A dropped record stays in the model, where it stands for the hash in the id index. So it is blanked too.
  */
@@ -88,9 +88,9 @@ export class DiskErasure {
   }
 
   /**
-   * Returns the record that fills a hole, or null if the fetched copy cannot be used yet. An original does not
-   * replace a blank. A blank has to wait for an erase record after it, because it would change the checksums
-   * that this node still compares.
+   * Returns the record that fills a hole, or null if the fetched copy cannot be used yet. An original does
+   * not replace a blank. A blank has to wait for an erase record after it, because it would change the
+   * checksums that this node still compares.
    */
   fillingOf(own: LogRecord, copy: LogRecord): LogRecord | null {
     if (isBlank(own) || !isBlank(copy)) return own;

@@ -22,7 +22,10 @@ export function isSame(a: LogRecord, b: LogRecord): boolean {
   return isEqual(a.bytes, b.bytes) || (isBlank(a) !== isBlank(b) && erasureViewOf(a).kept === erasureViewOf(b).kept);
 }
 
-/** Returns whether the record is an erased entry. The checkers use this, so it shares no code with the product. */
+/**
+ * Returns whether the record is an erased entry. The checkers use this, so it shares no code with the
+ * product.
+ */
 export function isBlank(record: LogRecord): boolean {
   return erasureViewOf(record).isBlank;
 }

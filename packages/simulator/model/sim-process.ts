@@ -335,8 +335,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
    * lock's queue `REPLIES`. The fallback names of that queue (shared/protocol/exclusive-names.ts) are not
    * tried.
    *
-   * One delay stands for the transfer of all pieces. Nothing arrives if the source has become unreachable, has
-   * dropped more records meanwhile, or has a pending erasure.
+   * One delay stands for the transfer of all pieces. Nothing arrives if the source has become unreachable,
+   * has dropped more records meanwhile, or has a pending erasure.
    */
   protected takeSnapshot({ to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.awaitedSnapshotBase === baseIndex) return;

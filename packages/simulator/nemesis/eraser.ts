@@ -1,7 +1,7 @@
 /**
- * Erases entries at random times during a run: by stream, by prefix, or by ranges of seqs. Some requests reach
- * beyond the commit, or go to a master that does not lead. Meanwhile it polls the masters for their progress, as
- * `rlog erase` does.
+ * Erases entries at random times during a run: by stream, by prefix, or by ranges of seqs. Some requests
+ * reach beyond the commit, or go to a master that does not lead. Meanwhile it polls the masters for their
+ * progress, as `rlog erase` does.
  */
 import type { EraseControl } from '#protocol/record';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -12,7 +12,9 @@ import type { World } from '../model/world';
 const POLL_MS = 100;
 /** The probability that a poll is followed by a request. */
 const REQUEST_RATE = 0.06;
-/** The name `quiet-1` is also the beginning of other streams, and the consumer's stream has only positions. */
+/**
+ * The name `quiet-1` is also the beginning of other streams, and the consumer's stream has only positions.
+ */
 const NAMES = ['account-1', 'quiet-1', CONSUMER.input, CONSUMER.output, CONSUMER.name];
 
 export class Eraser {
@@ -42,8 +44,8 @@ export class Eraser {
   }
 
   /**
-   * Requests erasures again for a limited time. A master serves no snapshot during an erasure, so endless ones
-   * could keep a member from catching up.
+   * Requests erasures again for a limited time. A master serves no snapshot during an erasure, so endless
+   * ones could keep a member from catching up.
    */
   resumeFor(ms: number): void {
     this.isActive = true;

@@ -317,8 +317,8 @@ export type EraseObstacle =
   | { readonly outcome: 'not-committed'; readonly commit: number };
 
 /**
- * The result of a request to erase. With `done`, the erase record at `index` is committed. After a refusal, the
- * record may still be committed later.
+ * The result of a request to erase. With `done`, the erase record at `index` is committed. After a refusal,
+ * the record may still be committed later.
  */
 export type Erase = { readonly outcome: 'done'; readonly index: number } | EraseObstacle | Refused;
 

@@ -1,7 +1,7 @@
 /**
  * Remembers the selections by headers that this process has erased. A blank has no headers, so a repeated
- * request matches nothing, just like a misspelt one. The log cannot tell them apart, because it must keep nothing
- * that is derived from a header's value.
+ * request matches nothing, just like a misspelt one. The log cannot tell them apart, because it must keep
+ * nothing that is derived from a header's value.
  */
 import { hash } from 'node:crypto';
 import type { EraseRequest } from './request';

@@ -90,7 +90,10 @@ export class SecondaryMachine {
     if (hasSpace) gap.resume();
   }
 
-  /** Sets how far the store has applied the erase records. The master learns of a finished one at the next tick. */
+  /**
+   * Sets how far the store has applied the erase records. The master learns of a finished one at the next
+   * tick.
+   */
   set erasure(erasure: ErasureReport) {
     const { reporter } = this.parts;
     if (erasure.finishedIndex !== reporter.erasure.finishedIndex) reporter.hurry();

@@ -4,8 +4,8 @@
  * seq of every index, the configuration, and the position at which two logs diverge. A core can therefore
  * decide all this without reading the store.
  *
- * Memory grows with the control records (epochs, configurations, trims and erasures), not with the entries. The epoch
- * history follows KIP-101. `partingPoint` is the leader's half of KIP-595's truncation, and
+ * Memory grows with the control records (epochs, configurations, trims and erasures), not with the entries.
+ * The epoch history follows KIP-101. `partingPoint` is the leader's half of KIP-595's truncation, and
  * `truncationIndexFor` is the follower's half.
  */
 import { lastInputIn } from '../bookkeeping';

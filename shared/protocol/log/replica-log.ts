@@ -331,8 +331,9 @@ export class ReplicaLog {
   }
 
   /**
-   * Returns the running CRC-32 of the records' bytes up to `index`, for a comparison with another node. Returns
-   * null if it is not known at that index, or is private because an erase record follows (erasure.ts).
+   * Returns the running CRC-32 of the records' bytes up to `index`, for a comparison with another node.
+   * Returns null if it is not known at that index, or is private because an erase record follows
+   * (erasure.ts).
    */
   checksumAt(index: number): number | null {
     return index < this.mutableOutline.erasureAt() ? null : this.trail.at(index);

@@ -26,8 +26,8 @@ const FORMAT = 'rlog-backup';
 /** Versions 1 and 2 have the same layout. They hold no streams, and version 1 has no snapshot. */
 const VERSION = 3;
 /**
- * The version of a backup whose log has an erase record. Release 0.10.0 would take the restarted checksums for
- * damage. Other backups keep `VERSION`, so that it can still restore them.
+ * The version of a backup whose log has an erase record. Release 0.10.0 would take the restarted checksums
+ * for damage. Other backups keep `VERSION`, so that it can still restore them.
  */
 const ERASED_VERSION = 4;
 const KNOWN_VERSIONS: readonly unknown[] = [1, 2, VERSION, ERASED_VERSION];

@@ -7,8 +7,8 @@
  * records. While a backup reads the store, the node postpones further drops for a limited time. If records
  * are dropped before they are copied, the backup stops and says so in its trailer.
  *
- * Only an erasure changes committed records. A backup shows the log either before an erase record or with that
- * record applied, and never a mixture. So none begins while the store is between these states. The node
+ * Only an erasure changes committed records. A backup shows the log either before an erase record or with
+ * that record applied, and never a mixture. So none begins while the store is between these states. The node
  * postpones an erasure like a drop, and a running backup stops if the erasure begins all the same.
  */
 import { setTimeout as pause } from 'node:timers/promises';
@@ -192,7 +192,9 @@ export class BackupSource {
     }
   }
 
-  /** Returns the reason for the trailer of a backup that has met this error, or null if the error is a fault. */
+  /**
+   * Returns the reason for the trailer of a backup that has met this error, or null if the error is a fault.
+   */
   private causeOf(error: unknown, { after, isOutdated }: ChunkParts): Stopped['stopped'] | null {
     if (isOutdated()) return 'erased';
     if (!(error instanceof TrimmedError)) return null;
@@ -232,8 +234,8 @@ export class BackupSource {
   }
 
   /**
-   * Reads a piece of the snapshot. Rejects with a `TrimmedError` if a drop has moved the base meanwhile, or if
-   * an erasure was committed.
+   * Reads a piece of the snapshot. Rejects with a `TrimmedError` if a drop has moved the base meanwhile, or
+   * if an erasure was committed.
    */
   private async snapshotPiece(baseIndex: number, offset: number): Promise<SnapshotPiece> {
     const { store } = this.parts;

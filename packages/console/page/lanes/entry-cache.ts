@@ -2,8 +2,8 @@
  * Caches the entries that the lanes show. Entries are fetched on demand and in chunks, so that moving the
  * pointer over neighbouring cells costs one request. At most one request per chunk is in flight.
  *
- * A node's chunks become invalid when the node truncates its log or erases entries. An uncommitted entry can be
- * replaced, so a chunk with such entries also becomes invalid when the node's epoch changes.
+ * A node's chunks become invalid when the node truncates its log or erases entries. An uncommitted entry can
+ * be replaced, so a chunk with such entries also becomes invalid when the node's epoch changes.
  */
 import { type ClusterSource, type Entry, Refusal } from '#console/model/source';
 import type { NodeView } from '#console/model/view';

@@ -187,8 +187,8 @@ function locationOf(id: string, content: EntryContent, ids: KnownIds): IdLocatio
   if (seq !== null && seq < ids.firstSeq) {
     const isSame = ids.hadText(id, content);
     if (isSame === 'unreadable') return { at: 'unreadable' };
-    // A generated id never has a hash. Any other id has lost its hash to an erasure, and conflicts like the id
-    // of a blank. Otherwise a new message with that id would be acknowledged without being stored.
+    // A generated id never has a hash. Any other id has lost its hash to an erasure, and conflicts like the
+    // id of a blank. Otherwise a new message with that id would be acknowledged without being stored.
     const isGenerated = parseGeneratedId(id)?.seq === seq;
     return { at: 'trimmed', entry: { seq, id, isSame: isSame ?? (isGenerated ? null : false), isRemoved: true } };
   }

@@ -1,4 +1,6 @@
-/** Appends the control records of a leader: its epoch, configurations, trims, erasures and the log's format. */
+/**
+ * Appends the control records of a leader: its epoch, configurations, trims, erasures and the log's format.
+ */
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { withNodes } from '#protocol/nodes';
 import { type Control, controlRecord, type MembersControl, type Voter } from '#protocol/record';

@@ -94,7 +94,9 @@ export interface PendingTrim {
   readonly since: number;
 }
 
-/** An erase request that waits until its record at `index` is committed. `since` is the time of the request. */
+/**
+ * An erase request that waits until its record at `index` is committed. `since` is the time of the request.
+ */
 export type PendingErasure = Pick<PendingTrim, 'request' | 'index' | 'since'>;
 
 /** Positions are indexes of records unless they are named `seq`. An index of 0 means "nothing yet". */

@@ -33,7 +33,9 @@ export class ErasureReports {
     for (const each of [this.abilities, this.heartbeats, this.newestHeardAt]) each.delete(node);
   }
 
-  /** @param isLate whether the message seems to be from an earlier session than the newest (session-order.ts) */
+  /**
+   * @param isLate whether the message seems to be from an earlier session than the newest (session-order.ts)
+   */
   recordHeard(now: number, message: WireMessage & { readonly node: string }, isLate: boolean): void {
     const { node, type } = message;
     // The order of the sessions can be wrong, so a session that outlasts the newest one is believed.

@@ -2,8 +2,8 @@
  * Handles a leader's requests to erase entries (shared/protocol/erasure.ts). It decides whether an erasure is
  * allowed, appends its record, and says which nodes have not finished it.
  *
- * The request is answered once the record is committed. The stores then apply the record in the background, and
- * the members report their progress with their heartbeats (members/erasure-reports.ts).
+ * The request is answered once the record is committed. The stores then apply the record in the background,
+ * and the members report their progress with their heartbeats (members/erasure-reports.ts).
  */
 import type { ErasureReport } from '#protocol/wire/messages';
 import type { Erase, EraseLog, EraseObstacle, ErasureProgress, Step, UnfinishedNode } from '../events';
@@ -11,7 +11,9 @@ import type { Leadership, PendingErasure } from '../leadership/leadership';
 import { type Refused, refused, withoutSpace, withoutVoters } from '../refusals';
 import type { MasterState } from '../state';
 
-/** The timeout of a request whose record cannot be committed, because disks are full or voters are missing. */
+/**
+ * The timeout of a request whose record cannot be committed, because disks are full or voters are missing.
+ */
 const WAIT_MS = 20_000;
 
 export class Erasing {

@@ -1,14 +1,14 @@
 /**
  * Rewrites segments until no file depends on the targets of an erasure.
  *
- * A *chain* is a row of segments through which the running CRC continues. Every CRC after a target in its chain
- * would give a short secret away. So the chain is rewritten from its end backwards, and each copy restarts the
- * CRC. An erase record ends every earlier chain. One segment is replaced in these steps:
+ * A *chain* is a row of segments through which the running CRC continues. Every CRC after a target in its
+ * chain would give a short secret away. So the chain is rewritten from its end backwards, and each copy
+ * restarts the CRC. An erase record ends every earlier chain. One segment is replaced in these steps:
  *
- *     the copy is synced ─▶ the next header is detached ─▶ the copy is renamed ─▶ the next header gets its CRC
+ *     the copy is synced ─▶ the next header is detached ─▶ the copy is renamed ─▶ that header gets its CRC
  *
- * The next segment restarts the CRC, so only its header refers to this one. A crash at any point thus leaves a
- * valid log, and needs no note: the next pass finds the remaining targets, and any detached header.
+ * The next segment restarts the CRC, so only its header refers to this one. A crash at any point thus leaves
+ * a valid log, and needs no note: the next pass finds the remaining targets, and any detached header.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
@@ -39,9 +39,9 @@ export class Chains {
   constructor(private readonly parts: ErasureParts) {}
 
   /**
-   * Rewrites the segment of this record and the rest of its chain. If the record was dropped, the chain begins
-   * with the base. Drops and repairs can run between two segments. Resolves with the index from which the work
-   * is done, and rejects with a `StorageError` or a system error.
+   * Rewrites the segment of this record and the rest of its chain. If the record was dropped, the chain
+   * begins with the base. Drops and repairs can run between two segments. Resolves with the index from which
+   * the work is done, and rejects with a `StorageError` or a system error.
    */
   async rewriteFrom(index: number, order: ChainOrder): Promise<number> {
     for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Reads and writes `erased.json`, which names the newest erase record that the store has finished. Without the
- * file, the store applies all erasures again, which changes no entry that is blank already.
+ * Reads and writes `erased.json`, which names the newest erase record that the store has finished. Without
+ * the file, the store applies all erasures again, which changes no entry that is blank already.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import { unlessDamaged } from '#storage/storage-fault';
@@ -8,8 +8,8 @@ import { ERASED, type StoreLocation } from '../format/files';
 import { readSmallFile, replaceSmallFile } from '../io/small-file';
 
 /**
- * Resolves with the index of the newest finished erase record, or 0. If a repair has set that record aside, the
- * file is lowered first, because the store may then fetch originals from a slower node.
+ * Resolves with the index of the newest finished erase record, or 0. If a repair has set that record aside,
+ * the file is lowered first, because the store may then fetch originals from a slower node.
  */
 export async function recoverFinished(location: StoreLocation, outline: OutlineView, commit: number): Promise<number> {
   const index = await readFinished(location);

@@ -1,6 +1,6 @@
 /**
- * Removes the hashes of erased entries' content from the id index (indexes/text-hash.ts). Anybody could find a
- * short secret by trying all values until its hash matches. The ids themselves stay.
+ * Removes the hashes of erased entries' content from the id index (indexes/text-hash.ts). Anybody could find
+ * a short secret by trying all values until its hash matches. The ids themselves stay.
  */
 import { join } from 'node:path';
 import { IDS } from '../format/files';

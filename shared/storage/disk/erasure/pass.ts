@@ -1,16 +1,17 @@
 /**
- * Applies some committed erase records (#protocol/erasure) to the log and the indexes of a store, in one pass.
+ * Applies some committed erase records (#protocol/erasure) to the log and the indexes of a store, in one
+ * pass.
  *
- * The pass works through the log in *windows*, newest first, so that its memory does not grow with the log. For
- * each window it does the following:
+ * The pass works through the log in *windows*, newest first, so that its memory does not grow with the log.
+ * For each window it does the following:
  *
  * 1. It finds the targets (targets.ts).
  * 2. It removes their hashes from the id index (id-hashes.ts). That comes first, because a pass that begins
  *    again after a crash finds only the entries that are not blank yet.
  * 3. It rewrites the segments (chains.ts), and withdraws their parts of the filter index.
  *
- * A drop never waits for an erasure, and a selection cannot be applied to dropped records. So if it may name any
- * of them, all their hashes and the CRC of the base go too.
+ * A drop never waits for an erasure, and a selection cannot be applied to dropped records. So if it may name
+ * any of them, all their hashes and the CRC of the base go too.
  */
 import { type ErasureRecord, ErasureSelection, isBlank } from '#protocol/erasure';
 import { entryOf, type LogRecord } from '#protocol/record';
@@ -38,7 +39,9 @@ interface WindowWork {
 export class ErasurePass {
   /** The index of the last of the erase records. */
   readonly index: number;
-  /** An upper bound for the bytes of segments that are left in this window, or undefined until it is known. */
+  /**
+   * An upper bound for the bytes of segments that are left in this window, or undefined until it is known.
+   */
   bytesLeft: number | undefined;
   private readonly selection: ErasureSelection;
   private readonly chains: Chains;

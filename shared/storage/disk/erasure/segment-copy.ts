@@ -44,8 +44,8 @@ export interface CopyOrder {
 }
 
 /**
- * Writes and syncs the copy as `TEMPORARY_SEGMENT`, which the caller removes after a failure. Each hole of the
- * segment must have a substitute. Rejects with a `StorageError`, such as a `DamagedFrame` of the source.
+ * Writes and syncs the copy as `TEMPORARY_SEGMENT`, which the caller removes after a failure. Each hole of
+ * the segment must have a substitute. Rejects with a `StorageError`, such as a `DamagedFrame` of the source.
  */
 export function copySegment(parts: ErasureParts, segment: Segment, order: CopyOrder): Promise<Segment> {
   const { fileSystem, directory } = parts.location;

@@ -44,9 +44,9 @@ export class Targets {
 }
 
 /**
- * Adds the window's entries that the selection changes. Streams are looked up in the filter index, so the rest
- * of the log is not read. Dropped records are skipped, and so are the holes that have a substitute. Rejects
- * with `repairing` if another hole may hide a target.
+ * Adds the window's entries that the selection changes. Streams are looked up in the filter index, so the
+ * rest of the log is not read. Dropped records are skipped, and so are the holes that have a substitute.
+ * Rejects with `repairing` if another hole may hide a target.
  */
 export async function findTargets(parts: ErasureParts, selection: ErasureSelection, targets: Targets): Promise<void> {
   const { outline, log, holes, filters, pause } = parts;

@@ -50,7 +50,10 @@ export const HARD_STATE_FILE = 'promise.json';
 export const MARKER = 'synced';
 /** The file name of the request for a new store id. */
 export const RENEW = 'renew';
-/** The file that names the newest finished erasure (../erasure/). Removing it makes the store check them again. */
+/**
+ * The file that names the newest finished erasure (../erasure/). Removing it makes the store check them
+ * again.
+ */
 export const ERASED = 'erased.json';
 export const CHECKPOINT = 'checkpoint.json';
 /** The subfolders of the id index and the stream index. */

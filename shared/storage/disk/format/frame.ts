@@ -9,9 +9,9 @@
  *     32  u32  running CRC-32 of all records' bytes up to and including this one
  *     36  u32  CRC-32 of the 36 bytes before
  *
- * The flags are 1 for an entry of a stream, and 2 if the running CRC *restarts*: it then begins at 0 with this
- * record. An erase record restarts it, and so does the first frame of a segment that an erasure has rewritten
- * (../erasure/). In a segment, only the first frame can have that flag.
+ * The flags are 1 for an entry of a stream, and 2 if the running CRC *restarts*: it then begins at 0 with
+ * this record. An erase record restarts it, and so does the first frame of a segment that an erasure has
+ * rewritten (../erasure/). In a segment, only the first frame can have that flag.
  *
  * The running CRC also verifies this record: continuing the previous frame's running CRC over the record's
  * bytes must yield it. A second CRC of the record alone would double the cost and detect nothing more. The

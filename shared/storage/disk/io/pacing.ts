@@ -4,7 +4,9 @@ import { setTimeout as delay, setImmediate as yieldTurn } from 'node:timers/prom
 /** A timer costs more than a shorter rest is worth. */
 const REST_MS_MIN = 4;
 
-/** While the log grows, the work rests `factor` times as long as it has run, but at most `msMax` at a time. */
+/**
+ * While the log grows, the work rests `factor` times as long as it has run, but at most `msMax` at a time.
+ */
 export interface Resting {
   readonly factor: number;
   readonly msMax: number;

@@ -23,7 +23,9 @@ import { REPAIR } from '../repair/plan';
 import type { Snapshots } from '../snapshots/snapshots';
 import type { StoreChanges } from './changes';
 
-/** All members erase at once, and may share a machine. So an erasure rests more than the filter index does. */
+/**
+ * All members erase at once, and may share a machine. So an erasure rests more than the filter index does.
+ */
 const RESTING: Resting = { factor: 5, msMax: 40 };
 /** A pass takes no further erase record once its selections have this size. */
 const SELECTION_BYTES_MAX = 8 * 2 ** 20;
@@ -126,7 +128,9 @@ export class Erasing {
     this.applied.push(...pass.erasures.map(finishedErasureOf));
   }
 
-  /** Resolves with the pass that has been waiting, unless a further erase record or substitute has arrived. */
+  /**
+   * Resolves with the pass that has been waiting, unless a further erase record or substitute has arrived.
+   */
   private async nextPass(): Promise<ErasurePass> {
     const { outline, holes, windowRecords } = this.parts;
     if (this.substituteCount !== holes.substituteCount) this.pass = null;
@@ -170,7 +174,9 @@ export class Erasing {
     return erasures;
   }
 
-  /** Removes the other files that may have erased data, and then saves that the applied erasures are finished. */
+  /**
+   * Removes the other files that may have erased data, and then saves that the applied erasures are finished.
+   */
   private async finish(): Promise<void> {
     const { location, holes, setAside, snapshots, checkpoints, exclusively, changeSmallFiles } = this.parts;
     const { fileSystem, directory } = location;

@@ -141,7 +141,8 @@ export class Scrub {
           return readRange(file, 0, SEGMENT_HEADER_BYTES);
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
-        // The file may have a header that `isDetached` does not show yet, because its write is still under way.
+        // The file may have a header that `isDetached` does not show yet, because its write is still under
+        // way.
         const headers = [formerHeader, ...[false, true].map((detached) => segment.headerFor(files.storeId, detached))];
         const isHeaderIntact = headers.some((each) => each.equals(header));
         if (!isHeaderIntact) await repairHeaders([segment]);

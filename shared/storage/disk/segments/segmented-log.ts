@@ -91,8 +91,8 @@ export class SegmentedLog {
   /** The last record before the first segment. Its index is 0 if nothing was dropped. */
   base: LogPoint;
   /**
-   * The rename of a `replace` that is under way, or null. A read that ends meanwhile may have used positions of
-   * the old file in the new one. The promise never rejects.
+   * The rename of a `replace` that is under way, or null. A read that ends meanwhile may have used positions
+   * of the old file in the new one. The promise never rejects.
    */
   replacing: Promise<void> | null = null;
   /** The durations of the syncs in `appendGroup`, in seconds. */

@@ -161,8 +161,8 @@ export class FilterIndex implements FilterLookup {
   }
 
   /**
-   * Durably removes the parts that cover any of these seqs, whose entries are about to change. Until `resume`,
-   * only later entries are indexed. Rejects with the system error.
+   * Durably removes the parts that cover any of these seqs, whose entries are about to change. Until
+   * `resume`, only later entries are indexed. Rejects with the system error.
    */
   async withdraw({ first, last }: Pick<PartFacts, 'first' | 'last'>): Promise<void> {
     this.generation += 1;
@@ -226,7 +226,9 @@ export class FilterIndex implements FilterLookup {
     return Math.max(outline.firstSeqAt(store.hardState.commit), this.droppedSeq + 1, this.purgedSeq + 1);
   }
 
-  /** Returns the ranges of seqs above `after` that neither a part nor one of these holes covers, ascending. */
+  /**
+   * Returns the ranges of seqs above `after` that neither a part nor one of these holes covers, ascending.
+   */
   private gaps(holes: LogStore['damage']['holes'], after = 0): Pick<PartFacts, 'first' | 'last'>[] {
     const { outline } = this.log;
     const covered = [

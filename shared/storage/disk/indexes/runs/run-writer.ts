@@ -62,9 +62,9 @@ export async function writeRun(
 }
 
 /**
- * Like `writeRun`, but the new file takes the name of an existing run. Windows cannot replace an open file, so
- * `takeOver` gets the new run before the rename, and has to close the old one. If the call rejects after that,
- * the new run stays readable, but the name may still have the old content.
+ * Like `writeRun`, but the new file takes the name of an existing run. Windows cannot replace an open file,
+ * so `takeOver` gets the new run before the rename, and has to close the old one. If the call rejects after
+ * that, the new run stays readable, but the name may still have the old content.
  */
 export async function overwriteRun(
   { fileSystem, directory }: StoreLocation,

@@ -1,4 +1,6 @@
-/** A small disk store in which one tenant's entries hold a secret, and what it must hold after their erasure. */
+/**
+ * A small disk store in which one tenant's entries hold a secret, and what it must hold after their erasure.
+ */
 import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
@@ -88,7 +90,9 @@ export function filesWith(fileSystem, text) {
   return fileSystem.paths().filter((path) => fileSystem.contentOf(path).includes(text));
 }
 
-/** Checks a store that has finished, before and after a power loss, without its checkpoint, and with a scrub. */
+/**
+ * Checks a store that has finished, before and after a power loss, without its checkpoint, and with a scrub.
+ */
 export async function expectErased(fileSystem, store, records, seqs = TENANT_SEQS) {
   const left = fileSystem.afterCrash('power loss', () => 0.99);
   const unaided = left.copy();

@@ -91,7 +91,8 @@ test.each([17, ...beyondCiSample(5, 25, 32)])(
         await Promise.all(drops);
         await expectErased(fileSystem, store, records);
         await store.close();
-        // The pauses of an erasure follow the clock, so the checkpoint and the marker may be of different moments.
+        // The pauses of an erasure follow the clock, so the checkpoint and the marker may be of different
+        // moments.
         ends.push(Object.entries(filesOf(fileSystem)).filter(([path]) => /\.log$|base/.test(path)));
       }
       expect({ nth, files: ends[0] }).toEqual({ nth, files: ends[1] });
