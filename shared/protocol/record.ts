@@ -61,6 +61,11 @@ export interface EpochControl {
    * field is absent, as after an erasure by an earlier release, every epoch can.
    */
   readonly formerEpochs?: readonly number[];
+  /**
+   * The restore that made this log has erased entries, which the backups of the former logs still have. Only
+   * the first record has the field.
+   */
+  readonly erasedInRestore?: true;
 }
 
 /**
@@ -345,6 +350,7 @@ function decodeControl(index: number, value: Fields): Control {
     restoredAt,
     formerLogs,
     formerEpochs,
+    erasedInRestore,
     first,
     idsFrom = 1,
     purge = 1,
@@ -363,6 +369,7 @@ function decodeControl(index: number, value: Fields): Control {
       ...(isString(restoredAt) ? { restoredAt } : {}),
       ...(isList(formerLogs, isString) && { formerLogs: [...formerLogs] }),
       ...(isList(formerEpochs, isCount) && { formerEpochs: [...formerEpochs] }),
+      ...(erasedInRestore === true && { erasedInRestore }),
     };
   }
   const hasNodeLists = isList(members, isString) && isList(removed, isString);

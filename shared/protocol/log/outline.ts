@@ -336,6 +336,12 @@ export class LogOutline {
     return (control?.control === 'epoch' && control.formerLogs) || [];
   }
 
+  /** Whether the restore that made this log has erased entries. */
+  get isErasedInRestore(): boolean {
+    const control = this.controls[0]?.control;
+    return control?.control === 'epoch' && control.erasedInRestore === true;
+  }
+
   /** For each of `formerLogs`, the last epoch that can hold entries copied from that log. */
   get formerEpochs(): readonly number[] {
     const control = this.controls[0]?.control;

@@ -67,8 +67,8 @@ export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[]
       `the backup no longer has the entries up to ${lastDropped}, and so cannot give the log at --until: it begins with entry ${lastDropped + 1}. Use an earlier backup`,
     );
   const { undated, snapshotIdsFrom, newestPurge } = point;
-  const firstUnpurgedAtPoint = Math.max(purge, lastDropped + 1);
-  const undoesPurge = !state.keepsTrims && restoresEntries && newestPurge > firstUnpurgedAtPoint;
+  const firstUnpurged = Math.max(purge, lastDropped + 1, state.keepsTrims ? point.newestFirst : 1);
+  const undoesPurge = restoresEntries && newestPurge > firstUnpurged;
   const newest = backups.at(-1);
   const backupEnd = newest && { seq: newest.end.seq, madeAt: newest.header.madeAt };
   return {

@@ -5,10 +5,10 @@
  */
 
 import { LogOutline } from '#protocol/log/outline';
-import { decodeRecord } from '#protocol/record';
+import { decodeRecord, entryOf, type LogRecord, RecordError } from '#protocol/record';
 import type { LogBase } from '../disk/format/base';
 import { type Frame, FrameKind } from '../disk/format/frame';
-import { scanFile } from '../disk/format/frame-scan';
+import { type ScanEnd, scanFile } from '../disk/format/frame-scan';
 import { errorCode, type FileSystem, type OpenFile } from '../disk/io/file-system';
 import { openSnapshot, type Snapshot, verifySnapshot } from '../disk/snapshots/snapshot';
 import { StorageError } from '../log-store';
@@ -33,6 +33,12 @@ export class BackupError extends Error {
     super(`${path} ${what}`);
     this.name = 'BackupError';
   }
+}
+
+/** Returns a `BackupError`, and throws any other error again. Pass it to `catch`. */
+export function asBackupFault(error: unknown): BackupError {
+  if (error instanceof BackupError) return error;
+  throw error;
 }
 
 /** A backup file whose header and trailer have been read. */
@@ -73,21 +79,39 @@ export function readBackup(fileSystem: FileSystem, path: string): Promise<Backup
 /**
  * Reads a chain of backups, and checks that each begins where the previous one ends. Rejects like
  * `readBackup`.
+ * @param inOrder sorts the backups. By default, the paths must have the order of the chain.
  */
-export async function readBackups(fileSystem: FileSystem, paths: readonly string[]): Promise<readonly BackupFile[]> {
+export async function readBackups(
+  fileSystem: FileSystem,
+  paths: readonly string[],
+  inOrder = (backups: readonly BackupFile[]): readonly BackupFile[] => backups,
+): Promise<readonly BackupFile[]> {
   const files: BackupFile[] = [];
-  for (const path of paths) {
-    const file = await readBackup(fileSystem, path);
-    const before = files.at(-1);
-    if (before !== undefined) checkFollows(file, before);
-    files.push(file);
-  }
-  return files;
+  for (const path of paths) files.push(await readBackup(fileSystem, path));
+  return checkedChain(inOrder(files));
+}
+
+/** Returns the backups, or throws a `BackupError` if one does not begin where the previous one ends. */
+export function checkedChain(backups: readonly BackupFile[]): readonly BackupFile[] {
+  for (let at = 1; at < backups.length; at += 1) checkFollows(backups[at] as BackupFile, backups[at - 1] as BackupFile);
+  return backups;
+}
+
+/** Whether the backup can be restored without an earlier one. */
+export function isFull({ header }: BackupFile): boolean {
+  return header.after.index === 0 || header.snapshotBytes !== undefined;
+}
+
+/** Throws a `BackupError` unless a chain can begin with this backup. */
+export function checkIsFull(backup: BackupFile): void {
+  const { path, header } = backup;
+  if (!isFull(backup))
+    throw new BackupError(path, `begins after entry ${header.after.seq}: name the backups before it, too`);
 }
 
 /** Throws a `BackupError` unless the backup begins where `before` ends. */
 export function checkFollows({ path, header: { after } }: BackupFile, before: BackupFile): void {
-  if (isSamePosition(before.end, after)) return;
+  if (positionKey(before.end) === positionKey(after)) return;
   const what =
     after.index === before.end.index
       ? `is of another history than ${before.path}`
@@ -97,13 +121,13 @@ export function checkFollows({ path, header: { after } }: BackupFile, before: Ba
 
 /**
  * Verifies the backup's snapshot and all its records, and passes each record to `visit` in order. The frame
- * is reused, so `visit` must copy what it keeps. `onChunk` is awaited after each chunk, with the offset in
- * the file. Rejects like `readBackup`, or with the error that a callback throws.
+ * and the record's bytes are reused, so `visit` must copy what it keeps. `onChunk` is awaited after each
+ * chunk, with the offset in the file. Rejects like `readBackup`, or with the error that a callback throws.
  */
 export function scanBackup(
   fileSystem: FileSystem,
   backup: BackupFile,
-  visit: (frame: Frame) => void = () => undefined,
+  visit: (frame: Frame, record: LogRecord) => void = () => undefined,
   onChunk: (offset: number) => Promise<void> = async () => undefined,
 ): Promise<void> {
   const { path, header, framesFrom, framesTo, records, entries, end } = backup;
@@ -111,21 +135,27 @@ export function scanBackup(
     await checkBase(file, backup);
     // `running` is the log's running checksum, which each record continues from the record before it.
     const from = { offset: framesFrom, index: header.after.index, running: header.after.checksum };
-    let entriesSeen = 0;
+    let { seq, epoch } = header.after;
     const take = (frame: Frame) => {
-      if (frame.kind !== FrameKind.control) entriesSeen += 1;
-      visit(frame);
+      const record = decodeRecord(frame.index, frame.bytes);
+      if (record.control === null) seq += 1;
+      if (record.seq !== seq || record.epoch < epoch)
+        throw new RecordError(frame.index, 'its seq or epoch does not follow the previous record');
+      epoch = record.epoch;
+      visit(frame, record);
       return true;
     };
     const scanned = await scanFile(file, from, framesTo, take, onChunk, CHUNK_BYTES);
-    if (scanned.stop !== 'end') {
-      const fault = scanned.stop === 'short' ? 'it ends early' : scanned.fault;
-      throw new BackupError(path, `is damaged at byte ${scanned.offset}, record ${scanned.index + 1}: ${fault}`);
-    }
-    const isWhole = scanned.index === end.index && scanned.running === end.checksum;
-    if (!isWhole || end.index - header.after.index !== records || entriesSeen !== entries)
+    if (scanned.stop !== 'end') throw damageAt(path, scanned);
+    const isWhole = scanned.index === end.index && scanned.running === end.checksum && seq === end.seq;
+    if (!isWhole || end.index - header.after.index !== records || seq - header.after.seq !== entries)
       throw new BackupError(path, `does not match its trailer: it ends with record ${scanned.index}`);
   });
+}
+
+function damageAt(path: string, { stop, fault, offset, index }: ScanEnd): BackupError {
+  const what = stop === 'short' ? 'it ends early' : fault;
+  return new BackupError(path, `is damaged at byte ${offset}, record ${index + 1}: ${what}`);
 }
 
 /**
@@ -163,6 +193,23 @@ export function startOf(fileSystem: FileSystem, backup: BackupFile): Promise<Log
   });
 }
 
+/**
+ * Returns the time of the backup's first entry, or null if it has no entry. Rejects like `readBackup`.
+ */
+export function firstTimeOf(fileSystem: FileSystem, backup: BackupFile): Promise<string | null> {
+  const { path, header, framesFrom, framesTo } = backup;
+  return withFile(fileSystem, path, async (file) => {
+    let time: string | null = null;
+    const from = { offset: framesFrom, index: header.after.index, running: header.after.checksum };
+    const scanned = await scanFile(file, from, framesTo, ({ kind, bytes }) => {
+      if (kind !== FrameKind.control) time = entryOf(bytes).ts;
+      return time === null;
+    });
+    if (scanned.stop === 'bad' || scanned.stop === 'short') throw damageAt(path, scanned);
+    return time;
+  });
+}
+
 function snapshotLocationOf(file: OpenFile, { header, framesFrom }: BackupFile) {
   const { snapshotBytes: size } = header;
   return size === undefined ? null : { file, from: framesFrom - size, size };
@@ -183,8 +230,9 @@ async function checkBase(file: OpenFile, backup: BackupFile): Promise<LogBase | 
   throw new BackupError(backup.path, `is damaged before record ${after.index + 1}`);
 }
 
-function isSamePosition(a: BackupPosition, b: BackupPosition): boolean {
-  return a.index === b.index && a.epoch === b.epoch && a.reign === b.reign && a.checksum === b.checksum;
+/** Returns a text that is equal for two positions only if one backup can continue the other there. */
+export function positionKey({ index, seq, epoch, reign, checksum }: BackupPosition): string {
+  return `${index}.${seq}.${epoch}.${reign}.${checksum}`;
 }
 
 async function bytesOf(file: OpenFile, from: number, size: number): Promise<Buffer> {
@@ -197,6 +245,7 @@ async function withFile<T>(fileSystem: FileSystem, path: string, use: (file: Ope
   try {
     return await use(file);
   } catch (error) {
+    if (error instanceof RecordError) throw new BackupError(path, `has an invalid ${error.message}`);
     throw errorCode(error) === 'EISDIR' ? new BackupError(path, 'is a folder, not a backup of a log') : error;
   } finally {
     await file.close();

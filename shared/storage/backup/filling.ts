@@ -14,14 +14,12 @@ import { pendingMembersOf } from '#protocol/nodes';
 import {
   type Control,
   controlRecord,
-  decodeRecord,
   type LogRecord,
   type MembersControl,
   type TrimControl,
   trimControl,
   type Voter,
 } from '#protocol/record';
-import type { Frame } from '../disk/format/frame';
 import type { LogStore } from '../log-store';
 import type { BackupPosition } from './format';
 import { movedEntry } from './moved-entry';
@@ -60,6 +58,8 @@ export class Filling implements RecordSink {
   private readonly self: Voter;
   /** The records that were taken since the last `flush`. */
   private records: LogRecord[] = [];
+  /** The size of the entries among `records`. */
+  pendingBytes = 0;
   /** The vote for the hard state. It names the master of the last epoch, which voted for itself. */
   private votedFor: string | null = null;
   /** The newest trim among the taken records or in the snapshot, or null if there is none. */
@@ -188,12 +188,13 @@ export class Filling implements RecordSink {
     return { epoch, reign, votedFor: this.votedFor, log: identity, identity, commit };
   }
 
-  takeEntry(frame: Frame): void {
+  takeEntry(entry: LogRecord): void {
     const { sameLog, erasure } = this.options;
     const record = sameLog
-      ? decodeRecord(frame.index, Buffer.from(frame.bytes))
-      : movedEntry(frame.bytes, frame, this.nextPosition(frame.epoch));
+      ? { ...entry, bytes: Buffer.from(entry.bytes) }
+      : movedEntry(entry.bytes, entry, this.nextPosition(entry.epoch));
     this.records.push(erasure?.apply(record) ?? record);
+    this.pendingBytes += record.bytes.length;
   }
 
   takeControl(record: LogRecord): void {
@@ -224,6 +225,7 @@ export class Filling implements RecordSink {
   async flush(): Promise<void> {
     const { records } = this;
     this.records = [];
+    this.pendingBytes = 0;
     await this.writing;
     await this.store.settled();
     if (records.length > 0) this.writing = this.append(records);

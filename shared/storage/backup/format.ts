@@ -20,6 +20,7 @@
 
 import { z } from 'zod';
 import type { Identity } from '#protocol/identity';
+import type { EpochControl } from '#protocol/record';
 import { checkedLine, parseCheckedLine } from '../disk/io/checked-line';
 
 const FORMAT = 'rlog-backup';
@@ -42,6 +43,8 @@ export const SIZE_HEADER = 'Rlog-Size';
  * that.
  */
 export const LINE_BYTES_MAX = 8 * 1024;
+/** A header names only this many former logs, the newest, so that it stays within `LINE_BYTES_MAX`. */
+export const FORMER_LOGS_MAX = 100;
 
 /** The position after a record of a log. Before the first record, every field is 0 or ''. */
 export interface BackupPosition {
@@ -54,7 +57,11 @@ export interface BackupPosition {
   readonly checksum: number;
 }
 
-export interface BackupHeader {
+/**
+ * The header repeats what the log's epoch records say about its restore, so that a backup set (set.ts) can
+ * relate two logs without reading their records. Nodes of 0.10.0 leave those fields out.
+ */
+export interface BackupHeader extends Pick<EpochControl, 'restoredAt' | 'formerLogs' | 'erasedInRestore'> {
   readonly log: Identity;
   readonly logName: string;
   /** The node that made the backup. */

@@ -3,18 +3,18 @@
  * JSON line begins with its seq and epoch (shared/protocol/record.ts), so only the epoch's digits have to be
  * replaced.
  */
-import { decodeRecord, type LogRecord } from '#protocol/record';
+import type { LogRecord } from '#protocol/record';
 
 const COMMA = 0x2c;
 const EPOCH_KEY = ',"epoch":';
 
 /**
  * Returns a record with a copy of the entry, at the index and epoch of `to`. `line` must be the valid line of
- * an entry, and `epoch` must be the epoch in that line.
+ * an entry, and the second parameter must have the fields that were decoded from that line.
  */
 export function movedEntry(
   line: Uint8Array,
-  { epoch }: { readonly epoch: number },
+  { epoch, seq, id, part, stream, version, position }: Omit<LogRecord, 'index' | 'control' | 'bytes'>,
   to: { readonly index: number; readonly epoch: number },
 ): LogRecord {
   const digits = String(to.epoch);
@@ -29,5 +29,5 @@ export function movedEntry(
   for (; at < line.length && line[Math.max(0, at - EPOCH_KEY.length)] !== COMMA; at += 1)
     bytes[at] = line[at] as number;
   for (let digit = 0; digit < digits.length; digit += 1) bytes[at + digit] = digits.charCodeAt(digit);
-  return decodeRecord(to.index, bytes);
+  return { index: to.index, epoch: to.epoch, seq, id, control: null, bytes, part, stream, version, position };
 }

@@ -20,7 +20,7 @@ import { type Postings, withIndexes } from '../disk/indexes/runs/postings';
 import type { Snapshot } from '../disk/snapshots/snapshot';
 
 /** The fields in the first record of a new log that tell where the log came from. */
-export type Origin = Pick<EpochControl, 'restoredAt' | 'formerLogs' | 'formerEpochs'>;
+export type Origin = Pick<EpochControl, 'restoredAt' | 'formerLogs' | 'formerEpochs' | 'erasedInRestore'>;
 
 /** Returns the first record of a new log, with a random reign. */
 export function bootstrapRecordOf(self: Voter, origin: Origin): EpochControl {

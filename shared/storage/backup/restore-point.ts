@@ -9,8 +9,8 @@
  * record is *undated*, and the restore leaves it out. That is the safe choice, because a trim can be repeated
  * but not undone.
  */
-import { decodeRecord, entryOf, type LogRecord } from '#protocol/record';
-import { type Frame, FrameKind } from '../disk/format/frame';
+import { entryOf, type LogRecord } from '#protocol/record';
+import { DropCount } from './dropped';
 import type { BackupFile } from './file';
 
 /**
@@ -19,9 +19,9 @@ import type { BackupFile } from './file';
  */
 export type Until = { readonly seq: number } | { readonly time: Date };
 
-/** Takes the records that precede the point. The bytes of an entry's frame are reused after the call. */
+/** Takes the records that precede the point. The bytes of an entry are reused after the call. */
 export interface RecordSink {
-  takeEntry(frame: Frame): void;
+  takeEntry(record: LogRecord): void;
   takeControl(record: LogRecord): void;
 }
 
@@ -45,6 +45,7 @@ export class RestorePoint {
   newestPurge = 1;
   /** The first seq that the newest trim in the backups keeps. */
   newestFirst = 1;
+  readonly dropped = new DropCount();
 
   constructor(
     /** The point, or null to restore all records. */
@@ -92,18 +93,32 @@ export class RestorePoint {
   }
 
   /** Passes the record to `sink` if it precedes the point, after any control records that were held back. */
-  route(frame: Frame, backup: BackupFile, sink: RecordSink): void {
-    if (frame.kind === FrameKind.control) return this.routeControl(frame, backup, sink);
-    this.hasPassedPoint ||= this.isLater(frame);
-    if (this.hasPassedPoint) return;
+  route(record: LogRecord, backup: BackupFile, sink: RecordSink): void {
+    if (record.control !== null)
+      return this.routeControl({ ...record, bytes: Buffer.from(record.bytes) }, backup, sink);
+    this.hasPassedPoint ||= this.isLater(record);
+    if (this.hasPassedPoint) return this.dropped.drop(record);
     this.release(sink);
     this.hasTakenEntry = true;
-    sink.takeEntry(frame);
+    if (this.until !== null) this.dropped.keep(record);
+    sink.takeEntry(record);
   }
 
-  private routeControl({ index, bytes }: Frame, backup: BackupFile, sink: RecordSink): void {
+  /**
+   * Takes note of a record that another chain has after the end of the backups. Returns false if the record
+   * precedes the point, which means that the backups end too early.
+   */
+  routeLater(record: LogRecord): boolean {
+    const { control } = record;
+    if (control?.control === 'trim') this.newestPurge = Math.max(this.newestPurge, control.purge ?? 1);
+    if (control !== null) return true;
+    this.hasPassedPoint ||= this.isLater(record);
+    this.dropped.drop(record);
+    return this.hasPassedPoint;
+  }
+
+  private routeControl(record: LogRecord, backup: BackupFile, sink: RecordSink): void {
     const { until } = this;
-    const record = decodeRecord(index, Buffer.from(bytes));
     const { control, seq } = record;
     if (control?.control === 'trim') {
       this.newestFirst = control.first;
@@ -125,7 +140,7 @@ export class RestorePoint {
     if (this.held.length > 0) for (const record of this.held.splice(0)) sink.takeControl(record);
   }
 
-  private isLater({ seq, bytes }: Frame): boolean {
+  private isLater({ seq, bytes }: LogRecord): boolean {
     const { until } = this;
     if (until === null) return false;
     return 'seq' in until ? seq > until.seq : Date.parse(entryOf(bytes).ts) > until.time.getTime();

@@ -23,7 +23,7 @@ import { nullIfMissing } from '#process/system-error';
 import { lastInputIn, trimmedRange } from '#protocol/bookkeeping';
 import { logIdOf } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
-import type { MembersControl } from '#protocol/record';
+import type { LogRecord, MembersControl } from '#protocol/record';
 import { createStore, newStoreId } from '../disk/format/files';
 import { nodeFileSystem } from '../disk/io/file-system';
 import { takeStoreLock } from '../disk/io/lock/lock';
@@ -33,10 +33,11 @@ import { type LogStore, StorageError } from '../log-store';
 import { openLogStore } from '../open';
 import { RESTORE_NOTE, readRestoreNote, writeRestoreNote } from '../restore-note';
 import { type Deviations, deviationsAt } from './deviations';
+import type { Dropped, LaterBackups } from './dropped';
 import type { Erased, Erasure } from './erasure';
-import { type BackupFile, scanBackup, startOf, withSnapshot } from './file';
+import { asBackupFault, type BackupFile, checkIsFull, scanBackup, startOf, withSnapshot } from './file';
 import { Filling, type FillingOptions, RestoreRefused } from './filling';
-import { asNewLog, bootstrapRecordOf } from './new-log';
+import { asNewLog, bootstrapRecordOf, type Origin } from './new-log';
 import { RestorePoint, type Until } from './restore-point';
 
 export { RestoreRefused };
@@ -55,6 +56,8 @@ interface RestoreOptions {
   readonly logName: string | null;
   /** The point up to which the log is restored, or null to restore all records. */
   readonly until: Until | null;
+  /** The backups beyond `backups`, whose entries count as dropped. They matter only with `until`. */
+  readonly later?: LaterBackups | undefined;
   readonly sameLog: boolean;
   /** If true, a new log does not take the former members. It cannot be combined with `sameLog`. */
   readonly alone?: boolean;
@@ -75,6 +78,8 @@ export interface Restored {
   readonly last: number;
   /** The number of entries after `last` that were left out because their atomic append is incomplete. */
   readonly omitted: number;
+  /** What the backups have after the restored log. It is present only with `until`. */
+  readonly dropped?: Dropped;
   /** The differences between the restored log and the log as it was at `until`. */
   readonly deviations: Deviations;
   /** The members of the log in the backups, apart from this node. */
@@ -94,6 +99,12 @@ type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges' 
 const RECENT_BACKUP_MS_MAX = 24 * 3_600_000;
 
 /**
+ * The fewest bytes of entries for which a write begins. Each write is synced, so one write for each small
+ * increment would take most of the time.
+ */
+const WRITE_BYTES_MIN = 256 * 1024;
+
+/**
  * The subfolder that holds the lock of the restore. The data folder's own lock belongs to whoever opens the
  * store.
  */
@@ -108,10 +119,8 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
   const { directory, backups } = options;
   const [firstBackup] = backups;
   if (firstBackup === undefined) throw new RestoreRefused('there is no backup to restore');
-  const { after, snapshotBytes } = firstBackup.header;
+  checkIsFull(firstBackup);
   const logName = options.logName ?? firstBackup.header.logName;
-  if (after.index > 0 && snapshotBytes === undefined)
-    throw new RestoreRefused(`${firstBackup.path} begins after entry ${after.seq}: name the backups before it, too`);
   await checkEmpty(directory);
   const work = join(directory, WORK);
   await nodeFileSystem.makeDirectory(work);
@@ -154,7 +163,11 @@ async function planOf(options: RestoreOptions, firstBackup: BackupFile): Promise
     formerLogs: [...former.formerLogs, logIdOf(header.log)],
     formerEpochs: [...former.formerEpochs, end.epoch].map((epoch) => Math.min(epoch, end.epoch) + 1),
   };
-  const origin = { ...(restoredAt !== null && { restoredAt }), ...(!isRenamed && lineage) };
+  const origin: Origin = {
+    ...(restoredAt !== null && { restoredAt }),
+    ...(!isRenamed && lineage),
+    ...(options.erasure !== undefined && { erasedInRestore: true }),
+  };
   const defaultMembers = isRenamed && !options.sameLog ? 'unstated' : 'former';
   const hasErased = options.erasure !== undefined || header.erasure !== undefined;
   return { ...options, origin, keepsAges, hasErased, members: options.alone ? 'none' : defaultMembers };
@@ -251,26 +264,16 @@ async function fill(
   firstBackup: BackupFile,
   configuration: MembersControl | null,
 ): Promise<Restored> {
-  const { backups, directory, until, erasure, onProgress = () => undefined } = options;
+  const { backups, directory, until, erasure } = options;
   const { store } = await openLogStore({ kind: 'disk', dataDir: directory, logName, logId: null, isRestore: true });
   try {
     const filling = new Filling(store, options, configuration);
     const point = new RestorePoint(until, backups);
     await filling.bootstrap(firstBackup.header.after);
-    for (const backup of backups) {
-      await scanBackup(
-        nodeFileSystem,
-        backup,
-        (frame) => point.route(frame, backup, filling),
-        async () => {
-          await filling.flush();
-          onProgress(store.opened.lastSeq);
-        },
-      );
-    }
-    await filling.flush();
+    await copyRecords(options, point, filling);
     const omitted = await filling.truncateIncompleteUnit();
     const { opened } = store;
+    const dropped = until === null ? null : await countDropped(options, point, opened.lastSeq);
     const state = { trim: filling.trim, last: opened.lastSeq, keepsTrims: erasure !== undefined };
     const deviations = until === null ? {} : deviationsAt(point, backups, state);
     await filling.end((backups.at(-1) ?? firstBackup).end, deviations.idsFrom);
@@ -307,6 +310,7 @@ async function fill(
       first: firstKept,
       last,
       omitted,
+      ...(dropped !== null && { dropped }),
       deviations,
       formerMembers: filling.formerMembers,
       members: options.members === 'former' ? filling.formerMembers : [],
@@ -315,6 +319,40 @@ async function fill(
   } finally {
     await store.close();
   }
+}
+
+/** Passes all records of the backups through `point`, and writes those that precede it. */
+async function copyRecords({ backups, onProgress }: RestorePlan, point: RestorePoint, filling: Filling): Promise<void> {
+  let seqRead = 0;
+  for (const backup of backups) {
+    const route = (_: unknown, record: LogRecord): void => {
+      seqRead = record.seq;
+      point.route(record, backup, filling);
+    };
+    await scanBackup(nodeFileSystem, backup, route, async () => {
+      if (filling.pendingBytes >= WRITE_BYTES_MIN) await filling.flush();
+      onProgress?.(seqRead);
+    });
+  }
+  await filling.flush();
+}
+
+/** Reads the later backups, and returns the counts of all entries after the seq `last`. */
+async function countDropped(options: RestorePlan, point: RestorePoint, last: number): Promise<Dropped> {
+  const { backups, later = { backups: [], isComplete: true }, onProgress } = options;
+  const own = backups.at(-1) as BackupFile;
+  let { index, seq } = own.end;
+  for (const backup of later.backups) {
+    const route = (_: unknown, record: LogRecord): void => {
+      if (record.index <= index) return;
+      ({ index, seq } = record);
+      if (!point.routeLater(record))
+        throw new RestoreRefused(`${own.path} ends before --until: entry ${seq} is only in ${backup.path}`);
+    };
+    // The restore does not need these files. If one is damaged, the counts say that they are too low.
+    await scanBackup(nodeFileSystem, backup, route, async () => onProgress?.(seq)).catch(asBackupFault);
+  }
+  return point.dropped.summary((later.backups.at(-1) ?? own).end.seq - last, later.isComplete);
 }
 
 /** Drops the entries below `first` from the disk. Retention may have expired them without a trim record. */

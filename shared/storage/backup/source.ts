@@ -16,7 +16,8 @@ import { trimmedRange } from '#protocol/bookkeeping';
 import type { OutlineView } from '#protocol/log/outline';
 import { type FrameBytes, type LogStore, type SnapshotPiece, StorageError, TrimmedError } from '../log-store';
 import { repairingFault } from '../storage-fault';
-import { type BackupPosition, encodeEnd, encodeHeader, type Stopped } from './format';
+import { type BackupPosition, encodeEnd, encodeHeader, FORMER_LOGS_MAX, type Stopped } from './format';
+import type { Origin } from './new-log';
 
 /** A chunk ends when its records exceed this many bytes, or when it has `CHUNK_RECORDS` records. */
 export const CHUNK_BYTES = 256 * 1024;
@@ -139,7 +140,7 @@ export class BackupSource {
     const trimPoint = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
     const erasureIndex = outline.erasureAt(last);
     const erasure = erasureIndex > 0 && { erasure: { index: erasureIndex, seq: outline.seqAt(erasureIndex) } };
-    const about = { log, logName, node, madeAt: now.toISOString(), ...trimPoint, ...erasure };
+    const about = { log, logName, node, madeAt: now.toISOString(), ...trimPoint, ...erasure, ...originOf(outline) };
     try {
       const after = this.positionAt(from, await store.checksumAt(from));
       const snapshot = since === null && baseIndex > 0 ? await this.snapshotPiece(baseIndex, 0) : null;
@@ -263,4 +264,13 @@ export class BackupSource {
       checksum,
     };
   }
+}
+
+/** Returns the fields of a header that describe the log's last restore. */
+function originOf({ restoredAt, formerLogs, isErasedInRestore }: OutlineView): Origin {
+  return {
+    ...(restoredAt !== null && { restoredAt }),
+    ...(formerLogs.length > 0 && { formerLogs: formerLogs.slice(-FORMER_LOGS_MAX) }),
+    ...(isErasedInRestore && { erasedInRestore: true }),
+  };
 }

@@ -61,6 +61,8 @@ export interface LockWait {
 
 /** The durations are in milliseconds, and only tests set them. */
 export interface LockOptions {
+  /** The name of the lock file. The default is that of a store's lock. */
+  readonly name?: string;
   readonly beatMs?: number;
   /** The time for which an existing lock is watched. It must be longer than three heartbeats. */
   readonly watchMs?: number;
@@ -86,7 +88,7 @@ const LOOKS = 20;
  * names the process, and nothing in the folder has changed.
  */
 export async function takeStoreLock(directory: string, options: LockOptions = {}): Promise<StoreLock> {
-  const path = join(directory, 'lock');
+  const path = join(directory, options.name ?? 'lock');
   const own = newHolder();
   let takenFrom: number | null = null;
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
