@@ -65,6 +65,16 @@ export async function committedHeader(context: Context, retryMs: number): Promis
 }
 
 /**
+ * Returns a backup header that names the last record which one node knows to be committed.
+ * @throws RlogError
+ */
+export async function headerAt(url: string, context: Context): Promise<BackupHeader> {
+  const { header, rest } = await download(url, 'commit', context);
+  await rest.return();
+  return header;
+}
+
+/**
  * Returns the last seq that a node knows to be committed, or 0 if the request fails.
  * @throws RefusedError if the node refuses the token
  */

@@ -13,7 +13,7 @@ import { entryCount } from '../io/output';
 const CONTROL_NAMES = { trim: 'a trim', members: 'a change of members' } as const;
 
 /** Returns one warning for each difference. */
-export function restoreWarnings({ last, omitted, deviations, erased }: Restored): readonly string[] {
+export function restoreWarnings({ last, omitted, dropped, deviations, erased }: Restored): readonly string[] {
   const { trimmed = 0, beyond = 0, sameMessage = 0, unblanked = 0 } = erased ?? {};
   const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;
   const omittedControls = undated?.map((kind) => CONTROL_NAMES[kind]).join(' and ');
@@ -21,6 +21,8 @@ export function restoreWarnings({ last, omitted, deviations, erased }: Restored)
     // `last` is the seq of the last restored entry. `omitted` more entries were left out, because the restore
     // would otherwise end inside their atomic append.
     omitted > 0 && `Entry ${last + omitted} is inside an atomic append, so the restore stops before entry ${last + 1}.`,
+    (dropped?.notices ?? 0) > 0 &&
+      'Without the dropped erasure notices, read models keep erased data. Append them again: docs/operations/bad-release.md.',
     missing &&
       `The backup no longer has ${keptEntries(missing)}, so the restored log lacks them. An earlier backup may have them.`,
     idsFrom !== undefined &&

@@ -3,18 +3,26 @@
  * progress, and shared/storage/backup/restore.ts writes the store.
  */
 import { RlogError } from '#client/errors';
+import { inChainOrder } from '#storage/backup/chains';
+import type { LaterBackups } from '#storage/backup/dropped';
 import { Erasure } from '#storage/backup/erasure';
 import { type BackupFile, readBackups } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
 import { type Restored, RestoreRefused, restoreStore } from '#storage/backup/restore';
 import type { Until } from '#storage/backup/restore-point';
+import { type Chain, readChain } from '#storage/backup/set';
+import { chooseChain } from '#storage/backup/set-choice';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
-import type { Host } from '../io/host';
+import type { Local } from '../command-line/command';
+import { WrongUse } from '../io/outcome';
 import { readEraseList } from './erase-list';
+import { chainsIn, isFolder } from './set/folder';
 
 interface Wanted {
-  /** The paths of a full backup and of its incremental backups, in order. */
+  /** The folder of a backup set, or the paths of a full backup and its increments. */
   readonly files: readonly string[];
+  /** The name of the set's chain to restore, or null to let `until` decide. */
+  readonly chain: string | null;
   readonly directory: string;
   readonly node: string;
   /** The LOG_NAME of the restored log, or null to keep the name in the backup. */
@@ -30,27 +38,53 @@ interface Wanted {
   readonly streams: readonly string[] | null;
 }
 
+/** The backups to restore. */
+interface Source {
+  readonly backups: readonly BackupFile[];
+  /** Their chain, or null if they were named as files. */
+  readonly chain: Chain | null;
+  readonly later?: LaterBackups;
+}
+
 /**
  * Resolves when the folder is complete. `source` is the header of the last backup.
  * @throws RlogError if the list is invalid or the restore is refused. File, backup and storage errors pass
  * through.
  */
 export async function restore(
-  { files, list, streams, ...wanted }: Wanted,
-  host: Host,
-): Promise<Restored & { readonly source: BackupHeader }> {
+  wanted: Wanted,
+  local: Local,
+): Promise<Restored & Pick<Source, 'chain'> & { readonly source: BackupHeader }> {
+  const { list, streams } = wanted;
+  const { host } = local;
   const listed = list === null ? new Map() : await readEraseList(list, host);
   const isErasing = list !== null || streams !== null;
   const erasure = isErasing ? new Erasure(listed, new Set(streams)) : undefined;
-  const backups = await readBackups(nodeFileSystem, files);
-  const { header: source, end } = backups.at(-1) as BackupFile;
-  const last = end.seq;
-  const onProgress = (seq: number) =>
-    host.progress(`${seq} of ${last} entries restored, ${Math.floor((100 * seq) / Math.max(last, 1))} %`);
   try {
-    return { ...(await restoreStore({ ...wanted, backups, erasure, onProgress })), source };
+    const { backups, chain, later } = await sourceOf(wanted, local);
+    const source = backups.at(-1) as BackupFile;
+    const last = (later?.backups.at(-1) ?? source).end.seq;
+    const onProgress = (seq: number) =>
+      host.progress(`${seq} of ${last} entries read, ${Math.floor((100 * seq) / Math.max(last, 1))} %`);
+    const restored = await restoreStore({ ...wanted, backups, later, erasure, onProgress });
+    return { ...restored, chain, source: source.header };
   } catch (error) {
     if (error instanceof RestoreRefused) throw new RlogError(error.message, false, { cause: error });
     throw error;
   }
+}
+
+async function sourceOf({ files, chain: name, until }: Wanted, local: Local): Promise<Source> {
+  const [directory = ''] = files;
+  if (files.length > 1 || !(await isFolder(directory))) {
+    if (name !== null) throw new WrongUse('--chain needs the folder of a backup set');
+    return { backups: await readBackups(nodeFileSystem, files, inChainOrder), chain: null };
+  }
+  const chains = await chainsIn(directory, local);
+  const newest = chains.at(-1);
+  if (newest === undefined) throw new RestoreRefused(`${directory} is a folder without a backup set`);
+  const named = name === null ? newest : chains.find((each) => each.name === name);
+  if (named === undefined) throw new RestoreRefused(`${directory} has no chain ${name}: rlog verify lists its chains`);
+  const choice = name === null && until !== null ? await chooseChain(nodeFileSystem, chains, until) : { chain: named };
+  return { ...choice, backups: await readChain(nodeFileSystem, choice.chain) };
 }

@@ -2,7 +2,8 @@
  * Passes a backup that comes from a pipe, or goes to one, through a temporary file, because verification
  * needs to seek.
  */
-import { stat, writeFile } from 'node:fs/promises';
+import { statSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { decodeHeader, LINE_BYTES_MAX } from '#storage/backup/format';
 import { explained } from '../io/explained';
@@ -45,8 +46,7 @@ export async function withSeekable<Result>(
   host: Host,
   use: (path: string) => Promise<Result>,
 ): Promise<Result> {
-  const found = isStandardInput(path) ? null : await stat(path);
-  if (found?.isFile() || found?.isDirectory()) return use(path);
+  if (isSeekable(path)) return use(path);
   return withTemporaryFile(async (copy, file) => {
     await explained(`${tmpdir()} (TMPDIR)`, writeFile(file, backupBytes(bytesFrom(path, host), host)));
     return use(copy).catch((error: unknown) => {
@@ -57,13 +57,27 @@ export async function withSeekable<Result>(
 }
 
 /** Applies `withSeekable` to each path, and calls `use` once with all the results. */
-export function withAllSeekable<Result>(
-  [first, ...others]: readonly string[],
+export async function withAllSeekable<Result>(
+  paths: readonly string[],
   host: Host,
   use: (paths: readonly string[]) => Promise<Result>,
 ): Promise<Result> {
-  if (first === undefined) return use([]);
-  return withSeekable(first, host, (path) => withAllSeekable(others, host, (paths) => use([path, ...paths])));
+  const seekable = [...paths];
+  // Only a pipe nests a call, because a chain can have many thousands of files.
+  const continueAt = async (from: number): Promise<Result> => {
+    const at = paths.findIndex((path, each) => each >= from && !isSeekable(path));
+    if (at < 0) return use(seekable);
+    return withSeekable(paths[at] as string, host, (copy) => {
+      seekable[at] = copy;
+      return continueAt(at + 1);
+    });
+  };
+  return continueAt(0);
+}
+
+function isSeekable(path: string): boolean {
+  const found = isStandardInput(path) ? null : statSync(path);
+  return found !== null && (found.isFile() || found.isDirectory());
 }
 
 /**

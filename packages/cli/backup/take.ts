@@ -12,7 +12,7 @@
  * A node gives no full backup while it applies an erasure. If no other node gives one, the command waits.
  */
 import { realpath } from 'node:fs/promises';
-import { isRefusal, RefusedError, RlogError } from '#client/errors';
+import { copyOf, isRefusal, RefusedError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 import { BackupError, type BackupFile, checkFollows, readBackup, scanBackup } from '#storage/backup/file';
 import { type BackupHeader, sinceText } from '#storage/backup/format';
@@ -23,6 +23,7 @@ import { type Unfinished, writeNewFile } from '../io/new-file';
 import { WrongUse } from '../io/outcome';
 import { notifyOfWait, sizeOf } from '../io/output';
 import { isSink, writeThrough } from '../io/sink';
+import { chainEndIn, chainEndOf, TAKE_A_FULL_BACKUP } from './chain-end';
 import { confirmedOrStale, holdersOfLog, warnOfUncommitted } from './freshness';
 import { committedHeader, type Download, download } from './remote';
 import { spoolTo, withSeekable } from './spool';
@@ -51,14 +52,14 @@ interface Wanted {
   readonly bytesPerSecond: number | null;
 }
 
-interface Task {
-  readonly wanted: Wanted;
-  /** The backup that `wanted.since` names, or null for a full backup. */
+export interface Task {
+  /** The backup that this one continues, or null for a full backup. */
   readonly earlier: BackupFile | null;
-  /**
-   * The master's header, whose last record the backup must reach. Null means that the backup may be stale.
-   */
+  /** The header whose log and last record the backup must reach, or null if any backup will do. */
   readonly required: BackupHeader | null;
+  /** No master with a quorum has confirmed what is committed. */
+  readonly isStale: boolean;
+  readonly bytesPerSecond: number | null;
   readonly context: Context;
 }
 
@@ -67,14 +68,15 @@ interface Task {
  * @throws RlogError, or a file, backup or system error
  */
 export async function takeBackup(wanted: Wanted, context: Context): Promise<BackupFile & { readonly stale: boolean }> {
-  const { path, since, allowStale } = wanted;
+  const { path, since, allowStale, bytesPerSecond } = wanted;
   const { host } = context;
   const earlier = since === null ? null : await earlierBackupAt(since, context);
   const tryToTake = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
     // The result is null if no master with a quorum answers and `allowStale` is set.
     const required = await confirmedOrStale((retryMs) => committedHeader(context, retryMs), allowStale, context);
-    const taken = await takeAcrossFailovers(unfinished, { wanted, earlier, required, context });
-    return { ...taken, path, stale: required === null };
+    const isStale = required === null;
+    const taken = await takeAcrossFailovers(unfinished, { earlier, required, isStale, bytesPerSecond, context });
+    return { ...taken, path, stale: isStale };
   };
   const take: typeof tryToTake = (unfinished) => afterErasure(() => tryToTake(unfinished), context);
   // A *sink* is standard output, a pipe or a device. The backup is verified in a temporary file before it
@@ -96,7 +98,7 @@ async function earlierBackupAt(path: string, { host }: Context): Promise<BackupF
 }
 
 /** Repeats `take` for `bulkRetryMs` while it fails because of a pending erasure. */
-async function afterErasure<Result>(take: () => Promise<Result>, context: Context): Promise<Result> {
+export async function afterErasure<Result>(take: () => Promise<Result>, context: Context): Promise<Result> {
   for (let deadline: number | undefined; ; await pause(ERASURE_POLL_MS)) {
     try {
       return await take();
@@ -115,22 +117,20 @@ async function afterErasure<Result>(take: () => Promise<Result>, context: Contex
 /**
  * Takes the backup, and tries again if it failed while the epoch changed or an erasure was committed. A
  * failover or a restart of the master aborts downloads and stalls the secondaries.
+ * @throws ChainEnded if the log cannot continue `task.earlier`
  */
-async function takeAcrossFailovers(
+export async function takeAcrossFailovers(
   unfinished: Unfinished,
   task: Task,
   failoversLeft = FAILOVERS_MAX,
 ): Promise<BackupFile> {
-  const { earlier, required, context } = task;
-  if (earlier !== null && earlier.header.log === required?.log && earlier.end.index < (required.erasure?.index ?? 0))
-    throw new RlogError(
-      `entries were erased after ${earlier.path} was made, and its chain may still have them. Nothing was written; take a full backup, without --since`,
-      false,
-    );
+  const { earlier, required, isStale, context } = task;
+  const ended = earlier && required && chainEndOf(earlier, required);
+  if (ended) throw ended;
   try {
     return await takeFromAny(unfinished, task);
   } catch (error) {
-    if (!(error instanceof RlogError) || required === null || failoversLeft === 0) throw error;
+    if (!(error instanceof RlogError) || required === null || isStale || failoversLeft === 0) throw error;
     const current = await committedHeader(context, context.bulkRetryMs);
     const hasChanged = current.last.epoch !== required.last.epoch || current.erasure?.index !== required.erasure?.index;
     if (current.log !== required.log || !hasChanged) throw error;
@@ -140,15 +140,15 @@ async function takeAcrossFailovers(
 
 /**
  * Tries one node after another until one delivers a valid backup. If none does, throws a refusal for a
- * pending erasure, or else the last failure.
+ * pending erasure, or the reason why the chain has ended, or else the last failure.
  */
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
-  const { required, context } = task;
-  const isStale = required === null;
+  const { earlier, isStale, context } = task;
   const highestCommitFirst = await holdersOfLog(context, isStale);
   const sources = isStale ? highestCommitFirst : [...highestCommitFirst].sort((a, b) => rankOf(a) - rankOf(b));
   let failure = new RlogError('no node sent a backup', false);
   let erasing: RlogError | null = null;
+  let ended: RlogError | null = null;
   for (const node of sources) {
     try {
       await save(await upToDateDownload(node, task), unfinished, task);
@@ -158,12 +158,18 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;
       failure = error.withStored(false);
+      const end = earlier && chainEndIn(failure, earlier, isStale || node.health?.role === 'master');
       if (isRefusal(failure, 'erasure-pending')) erasing = failure;
+      else if (end) ended = end;
       else context.host.printToStderr(`rlog: no backup from ${node.name}: ${failure.message}`);
       await unfinished.file.truncate();
     }
   }
   if (erasing !== null) throw erasing;
+  if (ended !== null) throw ended;
+  // Without a master, a node that ends before `earlier` may be lagging, or may hold a restored log.
+  if (earlier !== null && task.required === null && isRefusal(failure, 'not-ready'))
+    throw copyOf(failure, `${failure.message}. If the log was restored, ${TAKE_A_FULL_BACKUP}`);
   // `lost` means that the index of trimmed entries is damaged. A full backup needs that index, but an export
   // does not.
   if (!isRefusal(failure, 'lost')) throw failure;
@@ -209,7 +215,8 @@ function shortfall({ log, last }: BackupHeader, required: BackupHeader | null): 
 }
 
 /** Writes the download to the file, and pauses as needed to stay within the rate limit. */
-async function save({ size, start, rest }: Download, { file }: Unfinished, { wanted, context }: Task): Promise<void> {
+async function save({ size, start, rest }: Download, { file }: Unfinished, task: Task): Promise<void> {
+  const { bytesPerSecond, context } = task;
   const startedAt = performance.now();
   let bytes = 0;
   const write = async (chunk: Uint8Array): Promise<void> => {
@@ -219,7 +226,7 @@ async function save({ size, start, rest }: Download, { file }: Unfinished, { wan
     context.host.progress(
       `${sizeOf(bytes)} of about ${sizeOf(Math.max(size, bytes))}, ${sizeOf((1_000 * bytes) / elapsedMs)}/s`,
     );
-    const aheadMs = wanted.bytesPerSecond === null ? 0 : (1_000 * bytes) / wanted.bytesPerSecond - elapsedMs;
+    const aheadMs = bytesPerSecond === null ? 0 : (1_000 * bytes) / bytesPerSecond - elapsedMs;
     if (aheadMs > 0) await pause(aheadMs);
   };
   try {

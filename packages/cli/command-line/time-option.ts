@@ -12,6 +12,9 @@ import { inOneLine } from '../io/output';
 const AGE = 'an age such as 90m, 2h or 7d (one whole number with a unit)';
 const TIME_RULE = `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}, or ${AGE}`;
 const UNTIL_RULE = `must be a seq or a time with its zone, such as ${TIME_EXAMPLE}, or ${AGE}`;
+/** An option that deletes data refuses this unit, which a user may take for the other one. */
+const BARE_M = /^\s*\d+ ?m\s*$/i;
+const BARE_M_RULE = 'could be months or minutes: end it with mo or min';
 
 /** The parser of `--from-time` and `--to-time`, which say at what time to begin reading. */
 export const timeField = settingField<Date | null>((text) => {
@@ -27,10 +30,17 @@ export const untilField = settingField<Until | null>(seqOrTimeOf, null);
 
 /** The parser of `--before`. A time is rounded down, so that an erasure takes nothing that is later. */
 export const beforeField = settingField<number | Date | null>((text) => {
-  if (/^\s*\d+ ?m\s*$/i.test(text)) return wrong(text, 'could be months or minutes: end it with mo or min');
+  if (BARE_M.test(text)) return wrong(text, BARE_M_RULE);
   const bound = seqOrTimeOf(text);
   if ('fault' in bound) return bound;
   return { value: 'seq' in bound.value ? bound.value.seq : bound.value.time };
+}, null);
+
+/** The parser of `--keep`, which takes an age. The value is in milliseconds. */
+export const keepField = settingField<number | null>((text) => {
+  if (BARE_M.test(text)) return wrong(text, BARE_M_RULE);
+  const age = ageOf(text);
+  return age === null ? wrong(inOneLine(text), 'must be an age such as 12h or 30d') : { value: age.ms };
 }, null);
 
 function seqOrTimeOf(text: string): { readonly value: Until } | { readonly fault: string } {

@@ -23,19 +23,21 @@ export const VERIFY = defineCommand(
     does: 'Checks that all nodes hold the same log, or verifies backups.',
     synopsis: [
       'rlog verify [options]',
-      'rlog verify FILE…        checks every record of backup files or data folders, offline',
+      'rlog verify FILE…        checks every record of backup files, backup sets or data folders, offline',
     ],
 
     options: { '--committed': flag('only committed entries, which survive any failover') },
     operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '' },
     notes: `Reads the given nodes, the master and all members. A lagging node passes if it holds a prefix of the
 log, and a node that has not finished an erasure may still have its entries.
+Backups must form chains, each with a full backup and without a hole. One increment alone passes.
 Exit codes: 1 a difference, gap, duplicate or damage was found; 4 the check is incomplete,
 because a node could not be read or no master listed the members.
 
 Examples:
   rlog verify --url http://127.0.0.1:8000
-  rlog verify rlog-2026-05-01.backup`,
+  rlog verify backups
+  rlog verify sunday.backup monday.backup`,
   }),
   async ({ values }, context) => {
     const mode = values['--committed'] ? STALE : UNCOMMITTED;

@@ -36,15 +36,28 @@ export async function writeNewFile<Result>(
   write: (unfinished: Unfinished) => Promise<Result>,
 ): Promise<Result> {
   const path = await targetOf(wanted);
-  const temporaryPath = `${path}.${randomBytes(4).toString('hex')}.part`;
+  return writeThenName(path, write, () => ({ path, overwrite: wanted.overwrite }));
+}
+
+/**
+ * Works like `writeNewFile`, for a file whose name depends on its content.
+ * @param stem the beginning of the temporary file's path, in the folder of the final file
+ */
+export async function writeThenName<Result>(
+  stem: string,
+  write: (unfinished: Unfinished) => Promise<Result>,
+  nameOf: (result: Result) => NewFile,
+): Promise<Result> {
+  const temporaryPath = `${stem}.${randomBytes(4).toString('hex')}.part`;
   const file = await open(temporaryPath, 'ax', MODE).catch((error: unknown) => {
-    throw new FileError(dirname(path), error);
+    throw new FileError(dirname(stem), error);
   });
   return removedAfter(temporaryPath, async () => {
     const result = await write({ path: temporaryPath, file });
     await file.sync();
-    // Another process may have created the file since the check in `targetOf`.
-    const moving = wanted.overwrite
+    const { path, overwrite } = nameOf(result);
+    // Another process may have created the file meanwhile.
+    const moving = overwrite
       ? nodeFileSystem.rename(temporaryPath, path).then(() => true)
       : moveIfFree(temporaryPath, path);
     const isMoved = await moving.catch((error: unknown) => {

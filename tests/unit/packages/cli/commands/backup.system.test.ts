@@ -338,7 +338,7 @@ describe('a file that cannot be used is named, with the reason', () => {
     [['import', 'folder'], 'folder cannot be used: it is a folder'],
     [['verify', none], `${none} cannot be used: ${missing}`],
     [['restore', none, '--data', 'new'], `${none} cannot be used: ${missing}`],
-    [['restore', 'folder', '--data', 'new'], 'folder is a folder, not a backup of a log'],
+    [['restore', 'folder', '--data', 'new'], 'folder is a folder without a backup set'],
     [['restore', 'log.backup', '--data', 'log.backup'], 'log.backup cannot be used: a file is where a folder must be'],
   ])('%j', async (args, said) => {
     await mkdir(join(folder, 'folder'));

@@ -1,0 +1,113 @@
+/**
+ * Brings a backup set up to date, for `rlog backup DIR`. It adds at most one file (plan.ts), and then deletes
+ * the chains that `--keep` no longer needs (keep.ts).
+ */
+import { join } from 'node:path';
+import { systemErrorCode } from '#process/system-error';
+import { logIdOf } from '#protocol/identity';
+import type { BackupFile } from '#storage/backup/file';
+import { type Chain, fileNameOf, listSet, newChainName } from '#storage/backup/set';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
+import type { StoreLock } from '#storage/disk/io/lock/lock';
+import type { Context } from '../../command-line/command';
+import { type Unfinished, writeThenName } from '../../io/new-file';
+import { ChainEnded } from '../chain-end';
+import { confirmedOrStale, holdersOfLog } from '../freshness';
+import { committedHeader, headerAt } from '../remote';
+import { afterErasure, takeAcrossFailovers } from '../take';
+import { WORK, withLockedSet } from './folder';
+import { type Keep, type Tidied, tidy } from './keep';
+import { type LiveLog, lostRecords, type Plan, planOf } from './plan';
+
+interface Wanted {
+  readonly directory: string;
+  readonly allowStale: boolean;
+  /** Begins a new chain, even if an increment would do. */
+  readonly wantsFull: boolean;
+  /** Null deletes nothing. */
+  readonly keep: Keep | null;
+  /** The limit on the download rate, or null if there is none. */
+  readonly bytesPerSecond: number | null;
+}
+
+interface Added {
+  readonly plan: Plan;
+  /** The name of the newest chain. */
+  readonly chain: string;
+  /** The last file of the set, which this run has written unless it added nothing. */
+  readonly backup: BackupFile;
+}
+
+export interface Updated extends Added {
+  readonly isStale: boolean;
+  /** It is null if the run had no reason to look at the earlier chains. */
+  readonly tidied: Tidied | null;
+}
+
+interface Run {
+  readonly wanted: Wanted;
+  /** The chains before the run, oldest first. */
+  readonly chains: readonly Chain[];
+  readonly live: LiveLog;
+  readonly lock: StoreLock;
+  readonly context: Context;
+}
+
+/** @throws RlogError, or a file, backup, storage or system error */
+export function updateSet(wanted: Wanted, context: Context): Promise<Updated> {
+  const { directory, keep } = wanted;
+  return withLockedSet(directory, context, async (lock) => {
+    const { chains } = await listSet(nodeFileSystem, directory);
+    return afterErasure(async () => {
+      const live = await liveLogOf(wanted.allowStale, context);
+      const plan = await planOf(chains, live, wanted.wantsFull);
+      const tidyUp = () => tidy(chains, { live: live.header, keep, lock, host: context.host });
+      const added = await carryOut(plan, { wanted, chains, live, lock, context }).catch(async (error: unknown) => {
+        // The disk would otherwise stay full, although chains have become due for deletion.
+        if (keep !== null && isDiskFull(error)) await tidyUp();
+        throw error;
+      });
+      const tidied = keep !== null || added.plan.add === 'full' ? await tidyUp() : null;
+      return { ...added, isStale: live.isStale, tidied };
+    }, context);
+  });
+}
+
+async function liveLogOf(allowStale: boolean, context: Context): Promise<LiveLog> {
+  const header = await confirmedOrStale((retryMs) => committedHeader(context, retryMs), allowStale, context);
+  if (header !== null) return { header, isStale: false };
+  const [best] = await holdersOfLog(context, true);
+  return { header: await headerAt(best.url, context), isStale: true };
+}
+
+async function carryOut(plan: Plan, run: Run): Promise<Added> {
+  const { chains, live } = run;
+  if (plan.add === 'full') {
+    const chain = newChainName(chains, logIdOf(live.header.log), Date.now());
+    return { plan, chain, backup: await addFile(chain, null, run) };
+  }
+  const { chain, last } = plan;
+  try {
+    return { plan, chain: chain.name, backup: plan.add === 'nothing' ? last : await addFile(chain.name, last, run) };
+  } catch (error) {
+    if (!(error instanceof ChainEnded)) throw error;
+    if (error.reason === 'restore' && last.header.log === live.header.log) throw lostRecords(chain);
+    return carryOut({ add: 'full', reason: error.reason }, run);
+  }
+}
+
+async function addFile(chain: string, earlier: BackupFile | null, run: Run): Promise<BackupFile> {
+  const { wanted, live, lock, context } = run;
+  const { directory, bytesPerSecond } = wanted;
+  const task = { earlier, required: live.header, isStale: live.isStale, bytesPerSecond, context };
+  const take = async (unfinished: Unfinished): Promise<BackupFile> => {
+    const backup = await takeAcrossFailovers(unfinished, task);
+    lock.check();
+    return { ...backup, path: join(directory, fileNameOf(chain, backup)) };
+  };
+  return writeThenName(join(directory, WORK), take, ({ path }) => ({ path, overwrite: false }));
+}
+
+function isDiskFull(error: unknown): boolean {
+  return [error, Object(error).cause].some((each) => ['ENOSPC', 'EDQUOT'].includes(systemErrorCode(each) ?? ''));
+}

@@ -1,0 +1,49 @@
+/** Checks every record of the chains of a backup set, with the code that a restore reads them by. */
+import { asBackupFault, BackupError, type BackupFile, scanBackup } from '#storage/backup/file';
+import { type Chain, patternOf, readChain } from '#storage/backup/set';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
+import type { Local } from '../../command-line/command';
+import type { Host } from '../../io/host';
+import { entryCount } from '../../io/output';
+
+/** Resolves with the chain's backups if a restore can use them. Rejects with a `BackupError` otherwise. */
+export async function verifyChain(chain: Chain, host: Host): Promise<readonly BackupFile[]> {
+  const backups = await readChain(nodeFileSystem, chain);
+  const total = backups.reduce((sum, { framesTo }) => sum + framesTo, 0);
+  let done = 0;
+  for (const backup of backups) {
+    await scanBackup(nodeFileSystem, backup, undefined, async (offset) =>
+      host.progress(`${chain.name}: ${Math.floor((100 * (done + offset)) / total)} % verified`),
+    );
+    done += backup.framesTo;
+  }
+  return backups;
+}
+
+/** Verifies each chain, prints a row for it, and resolves with whether all are intact. */
+export async function verifySet(chains: readonly Chain[], { host, output }: Local): Promise<boolean> {
+  let isSound = true;
+  for (const chain of chains) {
+    const pattern = patternOf(chain);
+    const named = { file: chain.directory, chain: chain.name };
+    const backups = await verifyChain(chain, host).catch(asBackupFault);
+    if (backups instanceof BackupError) {
+      isSound = false;
+      const fault = backups.message;
+      await output.row({ ...named, fault }, [pattern, fault], `A chain cannot be restored: ${fault}`);
+      continue;
+    }
+    const first = (backups[0] as BackupFile).header.after.seq + 1;
+    const { header, end } = backups.at(-1) as BackupFile;
+    const { log, madeAt } = header;
+    const entries = end.seq - first + 1;
+    const from = first > 1 ? `, from entry ${first} on` : '';
+    const files = backups.length === 1 ? '1 file' : `${backups.length} files`;
+    await output.row(
+      { ...named, files: backups.length, log, madeAt, entries, first, seq: end.seq, fault: null },
+      [pattern, entries, log, 'complete'],
+      `${pattern} is intact: ${entryCount(entries)}${from}, in ${files}, until ${madeAt}.`,
+    );
+  }
+  return isSound;
+}
