@@ -1,9 +1,9 @@
 /**
- * Runs the shipped unit under a real systemd, on three containers that are set up with the commands and
+ * Runs the shipped units under a real systemd, on three containers that are set up with the commands and
  * settings of docs/operations/deploy.md. The tests share the log, and run in order.
  */
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PROJECT_PREFIX } from '#tools/test-runner/docker-tests';
 import { docker } from '../support/compose/docker-command';
@@ -15,6 +15,8 @@ const PAGE = readFileSync(join(ROOT, 'docs/operations/deploy.md'), 'utf8');
 const RUN = process.env.REPLICATED_LOG_TEST_RUN ?? 'by-hand';
 const PROJECT = `${PROJECT_PREFIX}${RUN.slice(0, 8)}-${randomUUID().slice(0, 4)}`;
 const TOKEN = 'secret-token';
+const READ_TOKEN = 'secret-read-token';
+const READ_TOKEN_FILE = '/etc/replicated-log/read-token';
 const PASSWORD = 'secret-password';
 const PATIENCE = { withinMs: 90_000 };
 
@@ -87,18 +89,20 @@ class Server {
     await eventually(`${this.unit} has ${JSON.stringify(state)}`, look, PATIENCE);
   }
 
-  /** Follows steps 2 to 5 of the page. */
+  /** Follows steps 2 to 5 of the page, and gives the node a READ_TOKEN for the backups. */
   async install(): Promise<void> {
     await eventually(`${this.host} has booted`, () => this.sh('systemctl start multi-user.target'), PATIENCE);
-    const unit = 'ops/systemd/replicated-log@.service';
-    await this.write(`/opt/replicated-log/${unit}`, readFileSync(join(ROOT, unit), 'utf8'));
-    await this.sh(blockWith('systemctl daemon-reload'));
+    for (const unit of readdirSync(join(ROOT, 'ops/systemd')).map((name) => `ops/systemd/${name}`))
+      await this.write(`/opt/replicated-log/${unit}`, readFileSync(join(ROOT, unit), 'utf8'));
+    await this.sh(blockWith('useradd'));
     const secrets = blockWith('> api-token').replace('TOKEN', TOKEN);
     await this.sh(secrets.replace(/PASSWORD@log-\d\.example/g, `${PASSWORD}@broker`));
     const settings = blockWith('PUBLIC_URL=')
       .replace('NODE_ID=master', `NODE_ID=${this.nodeId}`)
       .replace('log-1.example:8000', `${this.host}.example:${this.port}`);
-    await this.write(this.settingsFile, settings);
+    await this.write(READ_TOKEN_FILE, READ_TOKEN);
+    await this.sh(`chgrp replicated-log ${READ_TOKEN_FILE}; chmod 640 ${READ_TOKEN_FILE}`);
+    await this.write(this.settingsFile, `${settings}READ_TOKEN_FILE=${READ_TOKEN_FILE}\n`);
     await this.systemctl('enable --now');
   }
 }
@@ -174,7 +178,9 @@ test('a node with a wrong setting names it, and is not restarted', async () => {
 });
 
 test('secrets that only root can read reach the node as credentials', async () => {
-  await first.sh(`cd /etc/replicated-log; chmod 600 api-token amqp-url; sed -i /_FILE=/d ${first.settingsFile}`);
+  await first.sh(
+    `cd /etc/replicated-log; chmod 600 api-token amqp-url; sed -i -E '/^(AMQP_URL|API_TOKEN)_FILE=/d' ${first.settingsFile}`,
+  );
   await first.write('/etc/systemd/system/replicated-log@.service.d/override.conf', blockWith('LoadCredential='));
   await first.sh('systemctl daemon-reload');
   await first.systemctl('restart');
@@ -189,4 +195,73 @@ test('the log returns when all servers are rebooted', async () => {
   await first.rlog('append later --w all');
   const { body } = await first.get('/messages');
   expect(body).toMatchObject([{ message: 'kept' }, { message: 'meanwhile' }, { message: 'later' }]);
+});
+
+describe('the backup timer', () => {
+  const SET = '/var/backups/replicated-log';
+  const TEXTFILES = '/var/lib/prometheus/node-exporter';
+  const SERVICE = 'replicated-log-backup.service';
+  /** The timer's next run may be a minute away. */
+  const NEXT_RUN = { withinMs: PATIENCE.withinMs + 60_000 };
+
+  const runNow = () => second.sh(`systemctl start ${SERVICE}`);
+  const backups = async () => (await second.sh(`cd ${SET}; ls *.backup`)).split('\n');
+  const journal = () => second.sh(`journalctl --sync; journalctl -u ${SERVICE} -o cat`);
+
+  /** Reads the gauge and its file's mtime as node_exporter does: through the link, and as another user. */
+  async function lastSuccess(): Promise<{ seconds: number; mtime: number }> {
+    const script = `exec < ${TEXTFILES}/rlog-backup.prom; stat -c %Y -; sed -n 's/^rlog_backup_last_success_timestamp_seconds //p'`;
+    const printed = await second.sh('setpriv --reuid nobody --regid nogroup --clear-groups sh -ec "$1"', script);
+    const [mtime, seconds] = printed.split('\n').map(Number);
+    return { seconds, mtime };
+  }
+
+  async function expectSuccessAfter(earlier: { seconds: number; mtime: number }): Promise<void> {
+    const { seconds, mtime } = await lastSuccess();
+    expect(seconds).toBeGreaterThan(earlier.seconds);
+    expect(mtime).toBeGreaterThan(earlier.mtime);
+  }
+
+  test('exports 0 if it was installed without its settings and its folder', async () => {
+    await second.sh(`cp /opt/replicated-log/ops/systemd/${SERVICE} /etc/systemd/system/; systemctl daemon-reload`);
+    await expect(runNow()).rejects.toThrow('failed');
+    expect(await journal()).toContain('--url needs a value');
+    await second.sh(`mkdir -p ${TEXTFILES}; ${blockWith(TEXTFILES)}`);
+    expect(await lastSuccess()).toEqual({ seconds: 0, mtime: 0 });
+  });
+
+  test('takes a full backup when it is installed, which only its user can read', async () => {
+    await second.sh(blockWith('BACKUP_OPTIONS='));
+    expect(await second.sh(`stat -c '%U %a' ${SET}/*.backup`)).toBe('replicated-log 600');
+    await expectSuccessAfter({ seconds: 0, mtime: 0 });
+  });
+
+  test('advances the time on an idle log, and adds no file', async () => {
+    const [earlier, files] = [await lastSuccess(), await backups()];
+    await eventually('a run ends in a later second', () => runNow().then(() => expectSuccessAfter(earlier)), PATIENCE);
+    expect(await backups()).toEqual(files);
+  });
+
+  test('leaves the time alone while runs fail, and adds an increment by itself once they can succeed', async () => {
+    // The wrong token has its own file, because the server's node reads the right one.
+    await second.write('/etc/replicated-log/wrong-token', 'wrong');
+    await second.sh('sed -i s/read-token/wrong-token/ /etc/replicated-log/backup.env');
+    // A run that has already begun still succeeds.
+    await eventually('a run fails', () => expect(runNow()).rejects.toThrow('failed'), PATIENCE);
+    const [earlier, files] = [await lastSuccess(), await backups()];
+    await second.rlog('append saved --w all');
+    // systemd's default limit is five starts in 10 s.
+    for (let runs = 0; runs < 6; runs += 1) await expect(runNow()).rejects.toThrow('failed');
+    expect([await lastSuccess(), await backups()]).toEqual([earlier, files]);
+
+    await second.sh('sed -i s/wrong-token/read-token/ /etc/replicated-log/backup.env');
+    await eventually('the timer has started a run that succeeds', () => expectSuccessAfter(earlier), NEXT_RUN);
+    expect(await backups()).toHaveLength(files.length + 1);
+    expect(await journal()).not.toContain(READ_TOKEN);
+  });
+
+  test('leaves a set that restores the log', async () => {
+    await second.sh(`rlog verify ${SET}; rlog restore ${SET} --data /tmp/restored`);
+    expect(await second.sh('rlog inspect /tmp/restored --entries')).toMatch(/"kept".*"later".*"saved"/s);
+  });
 });
