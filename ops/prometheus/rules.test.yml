@@ -479,3 +479,49 @@ tests:
             exp_annotations:
               summary: Appends to the log orders wait for their write concern.
               runbook: docs/operations/monitoring.md#appends-wait
+
+  - name: the backups of one server fail from minute 10 to minute 50
+    interval: 1m
+    input_series:
+      - { series: 'rlog_backup_last_success_timestamp_seconds{instance="a"}', values: 0+60x10 600x38 3000+60x10 }
+      - { series: 'rlog_backup_last_success_timestamp_seconds{instance="b"}', values: 0+60x60 }
+    alert_rule_test:
+      - { eval_time: 39m, alertname: RlogBackupStale, exp_alerts: [] }
+      - eval_time: 42m
+        alertname: RlogBackupStale
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations:
+              summary: No recent backup has succeeded on a.
+              runbook: docs/operations/monitoring.md#backups-do-not-succeed
+      - { eval_time: 51m, alertname: RlogBackupStale, exp_alerts: [] }
+
+  - name: two timers are installed after an hour, and one has its first success ten minutes later
+    interval: 1m
+    input_series:
+      - { series: 'rlog_backup_last_success_timestamp_seconds{instance="a"}', values: _x60 0x30 }
+      - { series: 'rlog_backup_last_success_timestamp_seconds{instance="b"}', values: _x60 0x9 4200+60x20 }
+    alert_rule_test:
+      - { eval_time: 59m, alertname: RlogBackupStale, exp_alerts: [] }
+      - { eval_time: 74m, alertname: RlogBackupStale, exp_alerts: [] }
+      - eval_time: 76m
+        alertname: RlogBackupStale
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations:
+              summary: No recent backup has succeeded on a.
+              runbook: docs/operations/monitoring.md#backups-do-not-succeed
+
+  - name: the server that takes the backups is down from minute 10 on
+    interval: 1m
+    input_series:
+      - { series: 'rlog_backup_last_success_timestamp_seconds{instance="a"}', values: 0+60x10 stale }
+    alert_rule_test:
+      - { eval_time: 39m, alertname: RlogBackupStale, exp_alerts: [] }
+      - eval_time: 42m
+        alertname: RlogBackupStale
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations:
+              summary: No recent backup has succeeded on a.
+              runbook: docs/operations/monitoring.md#backups-do-not-succeed

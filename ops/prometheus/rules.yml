@@ -147,6 +147,17 @@ groups:
           summary: '{{ $labels.member }} has not finished an erasure in the log {{ $labels.log }} for an hour.'
           runbook: docs/operations/monitoring.md#an-erasure-does-not-finish
 
+      # The gauge comes from ops/systemd/replicated-log-backup.service, through node_exporter. It is absent
+      # where that unit has never run. It is 0 until the first success, so `for` is the time that a first
+      # backup gets. The last value is remembered for a week, because a server that is down takes no backups.
+      - alert: RlogBackupStale
+        expr: time() - max by (instance) (last_over_time(rlog_backup_last_success_timestamp_seconds[7d])) > 900
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: No recent backup has succeeded on {{ $labels.instance }}.
+          runbook: docs/operations/monitoring.md#backups-do-not-succeed
+
       - alert: RlogBrokerBlocked
         expr: max by (log) (rlog_broker_blocked) == 1
         for: 15s

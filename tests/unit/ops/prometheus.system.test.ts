@@ -24,10 +24,13 @@ const ALERTS: readonly Alert[] = read('ops/prometheus/rules.yml')
     runbook: /runbook: (.+)/.exec(text)?.[1] ?? '',
   }));
 
-test.each(ALERTS)('$name asks for metrics that nodes export, and names its runbook', ({ name, query, runbook }) => {
+/** The backup unit writes these metrics for node_exporter, so the nodes' catalogue lacks them. */
+const BACKUP_METRICS = metricsIn(read('ops/systemd/replicated-log-backup.service'));
+
+test.each(ALERTS)('$name asks for metrics that are exported, and names its runbook', ({ name, query, runbook }) => {
   // Prometheus itself records `up`.
   expect(query).toMatch(/\brlog_|^up\{/);
-  for (const metric of metricsIn(query)) expect(Object.keys(METRICS)).toContain(metric);
+  for (const metric of metricsIn(query)) expect([...Object.keys(METRICS), ...BACKUP_METRICS]).toContain(metric);
   // The link check resolves the anchor.
   expect(runbook).toMatch(/^docs\/.+\.md#./);
   const [page = ''] = runbook.split('#');
@@ -134,9 +137,11 @@ function seriesWithGap(silent, length, isRestart, nodes = Object.keys(HEALTHY)) 
   ]);
 }
 
-test('the healthy log has every metric that an alert uses', () => {
+test('the healthy log has every metric of a node that an alert uses', () => {
   const names = [...Object.values(HEALTHY), ON_EVERY_NODE].flatMap(Object.keys).map((key) => key.split(' ')[0]);
-  expect(names).toEqual(expect.arrayContaining(ALERTS.flatMap(({ query }) => metricsIn(query))));
+  // The log has no backup timer, which must not make an alert fire.
+  const used = ALERTS.flatMap(({ query }) => metricsIn(query)).filter((name) => !BACKUP_METRICS.includes(name));
+  expect(names).toEqual(expect.arrayContaining(used));
 });
 
 withPromtool.each([
