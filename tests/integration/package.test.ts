@@ -103,7 +103,8 @@ describe.each(INSTALLS)('installed from %s', (folder) => {
     const programs = ['master', 'secondary'].map((name) => `dist/services/${name}/main.js`);
     const others = ['dist/console/index.html', 'rabbitmq/rabbitmq.conf', 'LICENSE', 'CHANGELOG.md', 'docs/client.md'];
     const viewer = ['api-docs.js', 'swagger-ui-bundle.js', 'LICENSE', 'NOTICE'].map((name) => `dist/api-docs/${name}`);
-    const needed = [...viewer, ...exported, ...Object.values(manifest.bin), ...programs, ...others];
+    const units = ['@.service', '-backup.service', '-backup.timer'].map((end) => `ops/systemd/replicated-log${end}`);
+    const needed = [...units, ...viewer, ...exported, ...Object.values(manifest.bin), ...programs, ...others];
     expect(needed.filter((path) => !existsSync(join(installed, path)))).toEqual([]);
     const files = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
       (path) => !path.startsWith('node_modules'),
