@@ -9,6 +9,7 @@ export class FakeBackups extends BackupSource {
     readonly store: LogStore = new MemoryLogStore(),
     nodeId = 'secondary-1',
     firstVisible = 1,
+    logName = 'rlog',
   ) {
     const view = {
       outline: store.opened,
@@ -17,7 +18,7 @@ export class FakeBackups extends BackupSource {
         return store.durableIndex;
       },
     };
-    super({ store, view, settings: { nodeId, logName: 'rlog' }, restart: () => undefined });
+    super({ store, view, settings: { nodeId, logName }, restart: () => undefined });
   }
 
   async append(...records: readonly LogRecord[]): Promise<void> {
