@@ -1,6 +1,7 @@
 /** Validates one value of an export, and turns it into the entry that `rlog import` appends. */
 import { JsonLimitError, jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
+import { isNotice } from '#protocol/erasure';
 import { STREAM_NAME_RULE } from '#protocol/stream';
 import { withFirstTime } from './first-time';
 import { InputError, type Remedy } from './input-error';
@@ -95,7 +96,8 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   const { id, seq, stream, version, type, message, part = SINGLE } = exported;
   // A `ts` that no log has written is unknown.
   const ts = unknown.includes('ts') ? undefined : exported.ts;
-  const headers = withFirstTime(exported.headers, ts);
+  // With a further header, an erasure's notice would be an ordinary entry, which the next erasure blanks.
+  const headers = isNotice(exported) ? exported.headers : withFirstTime(exported.headers, ts);
   // `streamOf` returns `SKIPPED` for a stream that the user leaves out, so its positions are no obstacle.
   if (stream !== undefined && stream !== SKIPPED && position !== undefined && !dropPositions) {
     const fault = `holds a position of the consumer "${stream}", which needs --drop-positions because seqs change`;

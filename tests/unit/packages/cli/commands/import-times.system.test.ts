@@ -26,6 +26,14 @@ it('keeps the first time through two copies, also of atomic appends, erased entr
   expect((await stored()).map(({ headers }) => headers)).toEqual(expected);
 });
 
+it("leaves an erasure's notice as it is, so that a later erasure spares it", async () => {
+  const notice = { stream: 'ann', type: 'forgotten', message: '{}', headers: { 'rlog-erasure-notice': 'true' } };
+  expect(await imported(exported({ stream: 'ann' }, notice))).toMatchObject({ code: 0, complaints: '' });
+  const { out } = await rlog(['erase', '--stream', 'ann', '--no-notice', '--dry-run', '--json']);
+  expect(JSON.parse(out)).toMatchObject({ entries: 1 });
+  expect((await stored())[1].headers).toEqual(notice.headers);
+});
+
 it('reads a time that a database has rewritten, but guesses no zone', async () => {
   const forms = ['2026-01-02 03:04:05.678Z', '2026-01-02T03:04:05.678+0000', '2026-01-02T08:34:05.678+05:30'];
   const { code, complaints } = await imported(exported(...[...forms, '2026-01-02T03:04:05'].map((ts) => ({ ts }))));
