@@ -20,8 +20,8 @@ import { arraysIn, IMPORT_PROGRAM, type ImportValues, mappingIn } from '../input
 import { type Deviations, reportImport } from '../input/import-report';
 import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
-import type { InputEntry } from '../input/produce';
-import { type InputUnit, produce } from '../input/produce';
+import { MovedPositions } from '../input/moved-positions';
+import { type InputEntry, type InputUnit, type Job, type Produced, produce } from '../input/produce';
 import { type Mapping, RawEvents } from '../input/raw-event';
 import { SharedBeginning } from '../input/shared-beginning';
 import { importedStream, SKIPPED, type StreamOf, UnusedOptions } from '../input/stream-names';
@@ -52,7 +52,9 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   const unused = new UnusedOptions(values);
   const reading: Reading = { input, values, streamOf: streamsBy(values, unused, context.host), signal: ended.signal };
   const raw = mapping === null ? null : eventsIn(mapping, reading, context);
-  let units = raw?.units ?? exportedUnitsIn(reading, context);
+  const restoredTo = values['--restored-to'];
+  const positions = restoredTo === null ? null : new MovedPositions(context.log, restoredTo);
+  let units = raw?.units ?? exportedUnitsIn(reading, positions, context);
   if (values['--skip-stream'] !== null || values['--invalid-streams'] === 'skip')
     units = without(
       units,
@@ -67,18 +69,24 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
     units = values['--renumber']
       ? without(units, isOfConsumer, () => (leftOut.bookkeeping += 1))
       : withConditionalPositions(units);
+  if (positions !== null) units = positions.checked(without(units, isOfConsumer, () => undefined));
   const times = new FirstTimes(context, ended.signal);
-  const produced = await produce(raw === null ? times.fitted(units) : units, context, {
+  const job: Job = {
     options: given({ w: values['--w'] }),
     // With this flag, an entry that the log has stored and then erased counts as repeated. Also, what an
     // export adds to an entry does not count against the master's MAX_BODY_BYTES.
     importing: true,
     advice: (_, error, unit) =>
       importAdvice(error, unit, { ...run, needsResume: run.ids === 'hash' && raw?.beginning.isOwn === true }),
-  }).finally(() => ended.abort());
+  };
+  const append = (each: Batches<InputUnit>) => produce(raw === null ? times.fitted(each) : each, context, job);
+  const produced = await append(units)
+    .then((kept) => (positions === null ? kept : withPositions(kept, positions, append)))
+    .finally(() => ended.abort());
   if (produced.code !== EXIT.done) return produced.code;
   const deviations: Deviations = {
     ...leftOut,
+    movedPositions: positions?.count ?? 0,
     withoutTime: times.omitted,
     streamFallbacks: raw?.events.fallbacks.stream ?? 0,
     typeFallbacks: raw?.events.fallbacks.type ?? 0,
@@ -87,6 +95,17 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   await reportImport(produced, deviations, context);
   return EXIT.done;
 });
+
+/** Appends the moved positions if all other entries are stored, and returns the counts of both. */
+async function withPositions(
+  kept: Produced,
+  positions: MovedPositions,
+  append: (units: Batches<InputUnit>) => Promise<Produced>,
+): Promise<Produced> {
+  if (kept.code !== EXIT.done) return kept;
+  const { code, entries, repeated, last } = await append(positions.checked(positions.entries(kept.last)));
+  return { code, entries: kept.entries + entries, repeated: kept.repeated + repeated, last: Math.max(kept.last, last) };
+}
 
 /**
  * Returns the function that maps a stream name of the input to the name to store. It warns once about each
@@ -127,17 +146,26 @@ function eventsIn(
   return { units: mapBatches(checked, (entry): InputUnit => [entry]), events, beginning };
 }
 
-function exportedUnitsIn({ input, values, streamOf }: Reading, context: Context): Batches<InputUnit> {
-  const { '--drop-positions': dropPositions, '--drop-unknown': dropUnknown, '--renumber': renumber } = values;
-  const changes = { dropPositions, dropUnknown, renumber, streamOf };
-  return unitsIn(entriesIn(input, changes, context), values['--allow-partial']);
+function exportedUnitsIn(
+  { input, values, streamOf }: Reading,
+  positions: MovedPositions | null,
+  context: Context,
+): Batches<InputUnit> {
+  const { '--drop-unknown': dropUnknown, '--renumber': renumber } = values;
+  const changes = { dropPositions: values['--drop-positions'] || positions !== null, dropUnknown, renumber, streamOf };
+  return unitsIn(entriesIn(input, changes, positions, context), values['--allow-partial']);
 }
 
 /**
  * Parses exported entries. It warns if the input begins late or has a gap, and about JSON members that are
  * not stored.
  */
-function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<ExportedEntry> {
+function entriesIn(
+  input: Bytes,
+  changes: Changes,
+  positions: MovedPositions | null,
+  { host }: Context,
+): Batches<ExportedEntry> {
   let isFirst = true;
   let lastSeq = 0;
   let hasGap = false;
@@ -145,6 +173,7 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
   const reported = new Set<string>();
   return mapBatches(jsonValuesIn(input), (value) => {
     const exported = exportedEntryIn(value, changes, isFirst);
+    positions?.see(exported);
     const { seq = 1, part, dropped } = exported;
     if (isFirst && seq > 1)
       host.printToStderr(`The input begins at entry ${seq} of its log; new entries get the next seqs of this log.`);

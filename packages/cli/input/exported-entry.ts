@@ -19,6 +19,8 @@ export interface ExportedEntry {
   readonly entry: InputEntry;
   readonly seq: number | undefined;
   readonly part: Part;
+  /** The exported position, not validated, or undefined if there is none. `entry` has 0 in its place. */
+  readonly position: unknown;
   /**
    * The names of the input's members that are not stored. `seq` and `epoch` are not listed if they come
    * together with `ts`, as in any export.
@@ -41,7 +43,7 @@ const SINGLE: Part = [1, 1];
 
 const DROP_UNKNOWN: Remedy = { lead: 'To import the entries without them', options: ['--drop-unknown'] };
 const DROP_POSITIONS: Remedy = {
-  lead: 'Only rlog backup and rlog restore keep positions. To let the consumers start over, and so repeat their outputs and outside effects',
+  lead: 'Only rlog restore keeps positions, and after it --restored-to. To let the consumers start over, and so repeat their outputs and outside effects',
   options: ['--drop-positions'],
 };
 const AS_EVENTS =
@@ -121,6 +123,7 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
     entry: entry satisfies EveryField<InputEntry>,
     seq: isOrdinal(seq) ? seq : undefined,
     part,
+    position,
     dropped: unknown.concat(partialStamp.filter((name) => name !== 'ts')),
     hasForeignTime: ts !== undefined && partialStamp.length > 0,
   };

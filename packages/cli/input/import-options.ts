@@ -2,7 +2,7 @@
 import { defineProgram, flag, selector, type ValuesOf } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { idFault } from '#protocol/entry';
-import { CONCERN, given } from '../command-line/command';
+import { CONCERN, given, numberField } from '../command-line/command';
 import { FIELD_OPTIONS } from '../command-line/entry-options';
 import { WrongUse } from '../io/outcome';
 import type { Arrays } from './event-texts';
@@ -36,6 +36,11 @@ export const IMPORT_PROGRAM = defineProgram({
     '--drop-unknown': flag('omit the members that an entry cannot keep, and name them'),
     '--drop-positions': flag(
       'set the positions of consumers to 0, so that they start over; with --renumber,\nomit their entries',
+    ),
+    '--restored-to': selector(
+      'SEQ',
+      "the log is the input's log, restored up to SEQ: move the positions of\nconsumers to the new seqs",
+      numberField(0),
     ),
     '--renumber': flag('give entries the next version of their stream, even if it differs from the input'),
     '--allow-partial': flag('accept atomic appends of which the input has only some entries'),
@@ -73,6 +78,9 @@ export function mappingIn(values: ImportValues): Mapping | null {
   const paths = given({ stream: pathOf('stream'), type: pathOf('type'), id: pathOf('id') });
   const fixed = given({ stream: values['--stream'], type: values['--type'] });
   const idPrefix = values['--id-prefix'] ?? '';
+  const movesPositions = values['--restored-to'] !== null;
+  if (movesPositions && values['--drop-positions'])
+    throw new WrongUse('--restored-to and --drop-positions exclude each other');
   if (!values['--raw'] && Object.keys(paths).length === 0) {
     const rawOnly = (['--stream', '--type', '--id-prefix', '--keep-arrays', '--split-arrays'] as const).find(
       (name) => values[name],
@@ -80,7 +88,7 @@ export function mappingIn(values: ImportValues): Mapping | null {
     if (rawOnly !== undefined) throw new WrongUse(`${rawOnly} needs --raw: an export keeps its own fields`);
     return null;
   }
-  const exportOnly = EXPORT_FLAGS.find((name) => values[name]);
+  const exportOnly = movesPositions ? '--restored-to' : EXPORT_FLAGS.find((name) => values[name]);
   if (exportOnly !== undefined)
     throw new WrongUse(`${exportOnly} is for exports, not for --raw and the options that imply it`);
   const streamOption = (Object.keys(STREAM_OPTIONS) as (keyof typeof STREAM_OPTIONS)[]).find(

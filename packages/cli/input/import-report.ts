@@ -8,6 +8,8 @@ import type { Produced } from './produce';
 export interface Deviations {
   /** The number of consumers' entries that were left out on request. */
   readonly bookkeeping: number;
+  /** The number of consumers whose position was moved to the new seqs. */
+  readonly movedPositions: number;
   /** The number of entries of skipped streams. */
   readonly skipped: number;
   /** The number of entries that had no room for their first time. */
@@ -25,7 +27,7 @@ export function reportImport(
   { bookkeeping, unusedOptions, ...counts }: Deviations,
   { host, output }: Local,
 ): Promise<void> {
-  const { skipped, withoutTime, streamFallbacks, typeFallbacks } = counts;
+  const { movedPositions, skipped, withoutTime, streamFallbacks, typeFallbacks } = counts;
   for (const option of unusedOptions) host.printToStderr(`${option} matched no stream of the input.`);
   for (const [field, count] of Object.entries({ stream: streamFallbacks, type: typeFallbacks }))
     if (count > 0)
@@ -37,6 +39,8 @@ export function reportImport(
       `The first time of ${entryCount(withoutTime)} is not kept: the header ${FIRST_TIME_HEADER} would exceed the limit on headers, or MAX_BODY_BYTES.`,
     );
   if (skipped > 0) host.printToStderr(`Omitted ${entryCount(skipped)} of skipped streams.`);
+  if (movedPositions > 0)
+    host.printToStderr(`Moved the position of ${movedPositions === 1 ? '1 consumer' : `${movedPositions} consumers`}.`);
   if (bookkeeping > 0) host.printToStderr(`Omitted ${entryCount(bookkeeping)} of consumers, which start over.`);
   else if (entries + skipped === 0) host.printToStderr('The input has no entries.');
   // The terminal and JSON forms of the result include the number of repeated entries, but the row for a pipe

@@ -61,7 +61,7 @@ interface Sent {
   outcome: Outcome | null;
 }
 
-interface Job {
+export interface Job {
   readonly options: Pick<AppendOptions, 'w' | 'timeoutMs'>;
   /** Whether the entries are imported. See `WriterOptions.importing`. */
   readonly importing?: boolean;
