@@ -22,6 +22,7 @@ import {
   singleAppends,
 } from './rows/appends';
 import { backup } from './rows/backup';
+import { backupSet } from './rows/backup-set';
 import { badNode } from './rows/bad-node';
 import { budget } from './rows/budget';
 import { clientPolicy } from './rows/client-policy';
@@ -87,6 +88,7 @@ const NAMED_ROWS: readonly Row[] = [
   sizing,
   scale,
   backup,
+  backupSet,
   erase,
   amqpAppends,
   relay,

@@ -49,6 +49,7 @@ const README = 'bench/README.md';
 const BLOCKS: readonly Block[] = [
   { row: 'catch-up', page: MANUAL, ids: /^catch-up/, table: resultsTable },
   { row: 'backup', page: MANUAL, ids: /^(backup|restore)/, table: resultsTable },
+  { row: 'backup-set', page: MANUAL, ids: /^set-/, table: setTable },
   { row: 'erase', page: MANUAL, ids: /^erase/, table: resultsTable },
   { row: 'failover-break', page: README, ids: /^failover-break-/, table: resultsTable },
   { row: 'scale', page: README, ids: /^scale:/, table: scaleTable },
@@ -87,6 +88,11 @@ export function writeDocs(run: Run, root: string): RowResult[] {
 function resultsTable(results: readonly RowResult[]): string {
   const body = results.map(({ title, value, unit }) => [title, `${shown(value)} ${unit}`]);
   return tableLines(['Measurement', 'Result'], body);
+}
+
+function setTable(results: readonly RowResult[]): string {
+  const body = results.map(({ title, value, limit }) => [title, `${shown(limit?.value ?? 0)} s`, `${shown(value)} s`]);
+  return tableLines(['Log and command', 'One file', '10,000 files'], body);
 }
 
 function worstTurnsTable(turns: readonly RowResult[]): string {
