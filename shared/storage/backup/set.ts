@@ -4,7 +4,9 @@
  *
  *     20270110T090807.123Z-58385d0ead8bb698-000000000602-full-1302117.backup
  *     20270110T090807.123Z-58385d0ead8bb698-000000000640-after602-9120.backup
- *     \___ the chain: start and log id ___/ last record  begins   bytes
+ *
+ * A name has the chain's start and log id, which together name the chain. Then come the index of the file's
+ * last record, the index that the file continues, and its size.
  *
  * The set has no catalogue, which would have to change, and could disagree with a copy of the folder. The
  * names alone tell whether a chain has a hole and what it weighs, so a run opens only a few files. They sort
