@@ -13,9 +13,22 @@ import { type ChainEnded, chainEndOf } from '../chain-end';
 /** The reason why a chain begins. With `damage`, the newest chain has a hole, or one of its ends is damaged. */
 export type Reason = ChainEnded['reason'] | 'first' | 'damage' | 'size' | 'asked';
 
-export type Plan =
-  | { readonly add: 'nothing' | 'increment'; readonly chain: Chain; readonly last: BackupFile }
-  | { readonly add: 'full'; readonly reason: Reason; readonly fault?: string };
+export type Plan = Continuing | Beginning;
+
+interface Continuing {
+  readonly add: 'nothing' | 'increment';
+  readonly chain: Chain;
+  readonly last: BackupFile;
+}
+
+interface Beginning {
+  readonly add: 'full';
+  readonly reason: Reason;
+  /** The damage in the newest chain. */
+  readonly fault?: string;
+  /** The increment that saves the new records if the full backup fails. */
+  readonly otherwise?: Continuing;
+}
 
 /** The log as the nodes hold it. */
 export interface LiveLog {
@@ -51,7 +64,8 @@ export async function planOf(chains: readonly Chain[], live: LiveLog, wantsFull:
   const { index, epoch, reign } = live.header.after;
   if (index === last.end.index && epoch === last.end.epoch && reign === last.end.reign)
     return { add: 'nothing', chain, last };
-  return isOutweighed ? { add: 'full', reason: 'size' } : { add: 'increment', chain, last };
+  const increment = { add: 'increment', chain, last } as const;
+  return isOutweighed ? { add: 'full', reason: 'size', otherwise: increment } : increment;
 }
 
 /** Returns the refusal for a log that lacks records of its own backups, without a restore or a force. */

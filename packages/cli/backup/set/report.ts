@@ -18,9 +18,9 @@ const REASONS: Readonly<Record<Reason, string>> = {
   asked: '--full asks for it',
 };
 
-/** @throws RlogError after the report, if damage has kept `--keep` from deleting */
+/** @throws RlogError after the report, if a full backup that was due has failed, or `--keep` has met damage */
 export async function reportUpdate(directory: string, updated: Updated, { output }: Local): Promise<void> {
-  const { plan, chain, backup, isStale, tidied } = updated;
+  const { plan, chain, backup, isStale, tidied, fullFailure } = updated;
   const { saved, cells, sentence } = savedOf(backup, isStale);
   const names = (chains: readonly Chain[]) => chains.map(({ name }) => name);
   const value = {
@@ -44,6 +44,10 @@ export async function reportUpdate(directory: string, updated: Updated, { output
     lines.unshift(`This full backup begins a chain, because ${REASONS[plan.reason]}${fault}.`);
   }
   for (const line of lines) await output.say(inOneLine(line));
+  if (fullFailure !== undefined && plan.add === 'increment') {
+    const what = 'the backup is up to date by an increment, but a full backup is due and has failed';
+    throw new RlogError(`${what}: ${fullFailure.message}`, false, { cause: fullFailure });
+  }
   if (tidied?.fault)
     throw new RlogError(`the backup is up to date, but --keep deletes nothing: ${tidied.fault}`, false);
 }

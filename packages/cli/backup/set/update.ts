@@ -2,14 +2,18 @@
  * Brings a backup set up to date, for `rlog backup DIR`. It adds at most one file (plan.ts), and then deletes
  * the chains that `--keep` no longer needs (keep.ts).
  */
-import { join } from 'node:path';
+import { realpath } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { RlogError } from '#client/errors';
 import { systemErrorCode } from '#process/system-error';
 import { logIdOf } from '#protocol/identity';
 import type { BackupFile } from '#storage/backup/file';
 import { type Chain, fileNameOf, listSet, newChainName } from '#storage/backup/set';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { StoreLock } from '#storage/disk/io/lock/lock';
+import { giveToFolderOwner } from '#storage/folder-owner';
 import type { Context } from '../../command-line/command';
+import { fileFailure } from '../../io/explained';
 import { type Unfinished, writeThenName } from '../../io/new-file';
 import { ChainEnded } from '../chain-end';
 import { confirmedOrStale, holdersOfLog } from '../freshness';
@@ -36,6 +40,8 @@ interface Added {
   readonly chain: string;
   /** The last file of the set, which this run has written unless it added nothing. */
   readonly backup: BackupFile;
+  /** Why a full backup that was due has failed. The run has then added an increment instead. */
+  readonly fullFailure?: RlogError;
 }
 
 export interface Updated extends Added {
@@ -84,7 +90,14 @@ async function carryOut(plan: Plan, run: Run): Promise<Added> {
   const { chains, live } = run;
   if (plan.add === 'full') {
     const chain = newChainName(chains, logIdOf(live.header.log), Date.now());
-    return { plan, chain, backup: await addFile(chain, null, run) };
+    try {
+      return { plan, chain, backup: await addFile(chain, null, run) };
+    } catch (error) {
+      // An increment needs neither the old records, which may be damaged, nor much room on the disk.
+      const fullFailure = fileFailure(run.wanted.directory, error);
+      if (plan.otherwise === undefined || !(fullFailure instanceof RlogError)) throw error;
+      return { ...(await carryOut(plan.otherwise, run)), fullFailure };
+    }
   }
   const { chain, last } = plan;
   try {
@@ -102,6 +115,7 @@ async function addFile(chain: string, earlier: BackupFile | null, run: Run): Pro
   const task = { earlier, required: live.header, isStale: live.isStale, bytesPerSecond, context };
   const take = async (unfinished: Unfinished): Promise<BackupFile> => {
     const backup = await takeAcrossFailovers(unfinished, task);
+    await giveToFolderOwner(await realpath(directory), [basename(unfinished.path)]);
     lock.check();
     return { ...backup, path: join(directory, fileNameOf(chain, backup)) };
   };

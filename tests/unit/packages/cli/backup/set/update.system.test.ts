@@ -1,9 +1,10 @@
 /** `rlog backup DIR` chooses between nothing, an increment and a new chain. */
-import { cp, mkdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { chown, cp, mkdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { refused } from '#master/core/refusals';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { takeStoreLock } from '#storage/disk/io/lock/lock';
+import { StorageError } from '#storage/log-store';
 import { DAY, pass, texts, useBackedUpLog } from '../backed-up-log';
 
 const log = useBackedUpLog();
@@ -97,6 +98,21 @@ describe('a new chain begins', () => {
     expect([reason, (await log().names()).at(-1)]).toEqual(['asked', basename(file)]);
   });
 
+  test('later, with an increment and a failure for now, if the full backup that is due fails', async () => {
+    await log().grow(60);
+    await log().append(1);
+    const { store } = log().node;
+    const readFrames = store.readFrames.bind(store);
+    const unreadable = new StorageError('a sector cannot be read', { code: 'failed', fatal: false });
+    const spy = jest.spyOn(store, 'readFrames');
+    spy.mockImplementation((from, limits) => (from === 1 ? Promise.reject(unreadable) : readFrames(from, limits)));
+    const { code, complaints } = await log().run('backup', log().set);
+    expect([code, complaints]).toEqual([1, expect.stringContaining('up to date by an increment, but a full backup')]);
+    expect((await log().restore(log().set)).messages).toEqual(texts(1, 113));
+    spy.mockRestore();
+    expect(await log().grow(1)).toMatchObject({ reason: 'size' });
+  });
+
   test('not for a trim within the chain, nor while nothing is new', async () => {
     await log().trim(40);
     expect(await log().grow(60)).toMatchObject({ added: 'increment' });
@@ -163,6 +179,12 @@ test('foreign files stay and are not read, and the remains of a killed run go', 
   const { code, complaints } = await log().run('verify', log().set);
   expect([code, complaints]).toEqual([0, expect.stringMatching(/not part of a backup set.*: mine.backup\n$/)]);
   expect((await log().restore(log().set)).messages).toEqual(texts(1, 50));
+});
+
+(process.getuid?.() === 0 ? test : test.skip)('a file that root adds belongs to the user of the folder', async () => {
+  await mkdir(log().set);
+  await chown(log().set, 4711, 4711);
+  expect(await stat((await log().backUp()).file)).toMatchObject({ uid: 4711, gid: 4711 });
 });
 
 test('commands on one folder take turns', async () => {
