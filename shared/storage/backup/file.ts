@@ -4,6 +4,7 @@
  * every byte between them.
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { LogOutline } from '#protocol/log/outline';
 import { decodeRecord, entryOf, type LogRecord, RecordError } from '#protocol/record';
 import type { LogBase } from '../disk/format/base';
@@ -26,6 +27,10 @@ import {
  * slows a restore and costs it 50 MiB.
  */
 const CHUNK_BYTES = 1024 * 1024;
+/** For a read up to this size, the round trip to the thread pool would take longer than the read. */
+const SYNC_READ_BYTES_MAX = 128 * 1024;
+/** The number of files whose headers are read side by side. A chain can have many thousands. */
+const FILES_AT_ONCE = 32;
 
 /** A file is not a backup, is damaged, or does not follow the previous backup of its chain. */
 export class BackupError extends Error {
@@ -58,11 +63,11 @@ export interface BackupFile extends BackupEnd {
 export function readBackup(fileSystem: FileSystem, path: string): Promise<BackupFile> {
   return withFile(fileSystem, path, async (file) => {
     const size = await file.size();
-    const start = decodeHeader(await bytesOf(file, 0, Math.min(size, LINE_BYTES_MAX)));
+    const start = decodeHeader(bytesOf(file, 0, Math.min(size, LINE_BYTES_MAX)));
     if (start === null) throw new BackupError(path, 'is not a backup of a log, or its header is damaged');
     if ('version' in start) throw new BackupError(path, `has format ${start.version}, which a later version wrote`);
     const from = Math.max(start.size, size - LINE_BYTES_MAX);
-    const read = decodeEnd(await bytesOf(file, from, size - from));
+    const read = decodeEnd(bytesOf(file, from, size - from));
     if (read === null) throw new BackupError(path, 'has no trailer: it was truncated, or its last bytes are damaged');
     const { header } = start;
     const { end } = read;
@@ -86,9 +91,18 @@ export async function readBackups(
   paths: readonly string[],
   inOrder = (backups: readonly BackupFile[]): readonly BackupFile[] => backups,
 ): Promise<readonly BackupFile[]> {
-  const files: BackupFile[] = [];
-  for (const path of paths) files.push(await readBackup(fileSystem, path));
-  return checkedChain(inOrder(files));
+  return checkedChain(inOrder(await readEach(paths, (path) => readBackup(fileSystem, path))));
+}
+
+/** Calls `read` for each of the files, and resolves with the backups in their order. */
+export async function readEach<File>(
+  files: readonly File[],
+  read: (file: File) => Promise<BackupFile>,
+): Promise<BackupFile[]> {
+  const backups: BackupFile[] = [];
+  for (let at = 0; at < files.length; at += FILES_AT_ONCE)
+    backups.push(...(await Promise.all(files.slice(at, at + FILES_AT_ONCE).map(read))));
+  return backups;
 }
 
 /** Returns the backups, or throws a `BackupError` if one does not begin where the previous one ends. */
@@ -145,7 +159,7 @@ export function scanBackup(
       visit(frame, record);
       return true;
     };
-    const scanned = await scanFile(file, from, framesTo, take, onChunk, CHUNK_BYTES);
+    const scanned = await scanFile(quickReader(file), from, framesTo, take, onChunk, CHUNK_BYTES);
     if (scanned.stop !== 'end') throw damageAt(path, scanned);
     const isWhole = scanned.index === end.index && scanned.running === end.checksum && seq === end.seq;
     if (!isWhole || end.index - header.after.index !== records || seq - header.after.seq !== entries)
@@ -235,9 +249,17 @@ export function positionKey({ index, seq, epoch, reign, checksum }: BackupPositi
   return `${index}.${seq}.${epoch}.${reign}.${checksum}`;
 }
 
-async function bytesOf(file: OpenFile, from: number, size: number): Promise<Buffer> {
-  const bytes = Buffer.alloc(size);
-  return bytes.subarray(0, await file.read(bytes, from));
+function bytesOf(file: OpenFile, from: number, size: number): Buffer {
+  const bytes = Buffer.allocUnsafe(size);
+  return bytes.subarray(0, file.readSync(bytes, from));
+}
+
+/** Reads a small piece synchronously, but still lets timers and signals have their turn. */
+function quickReader(file: OpenFile): Pick<OpenFile, 'read'> {
+  return {
+    read: (into, position) =>
+      into.length > SYNC_READ_BYTES_MAX ? file.read(into, position) : nextTurn(file.readSync(into, position)),
+  };
 }
 
 async function withFile<T>(fileSystem: FileSystem, path: string, use: (file: OpenFile) => Promise<T>): Promise<T> {

@@ -18,7 +18,7 @@
 import { join } from 'node:path';
 import { logIdOf } from '#protocol/identity';
 import type { FileSystem } from '../disk/io/file-system';
-import { BackupError, type BackupFile, checkedChain, isFull, readBackup } from './file';
+import { BackupError, type BackupFile, checkedChain, isFull, readBackup, readEach } from './file';
 import type { BackupHeader } from './format';
 
 const EXTENSION = '.backup';
@@ -133,9 +133,7 @@ export async function readSetFile(fileSystem: FileSystem, chain: Chain, { name }
  * each other. Rejects like `readBackup`.
  */
 export async function readChain(fileSystem: FileSystem, chain: Chain): Promise<readonly BackupFile[]> {
-  const backups: BackupFile[] = [];
-  for (const file of linkedFilesOf(chain)) backups.push(await readSetFile(fileSystem, chain, file));
-  return checkedChain(backups);
+  return checkedChain(await readEach(linkedFilesOf(chain), (file) => readSetFile(fileSystem, chain, file)));
 }
 
 /** Whether the `later` backup records an erasure that the chain of the `earlier` one was made without. */

@@ -104,7 +104,7 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
  * frame is larger. `onChunk` is awaited after each chunk. Rejects with the system error of a read.
  */
 export async function scanFile(
-  file: OpenFile,
+  file: Pick<OpenFile, 'read'>,
   from: ScanPosition,
   size: number,
   visit: FrameVisitor,
