@@ -1,12 +1,15 @@
 /** `rlog backup DIR` chooses between nothing, an increment and a new chain. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chown, cp, mkdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { basename, extname, join } from 'node:path';
 import { refused } from '#master/core/refusals';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
 import { DAY, pass, texts, useBackedUpLog } from '../backed-up-log';
 
+const RLOG = join(__dirname, '../../../../../../dist/packages/cli/main.js');
 const log = useBackedUpLog();
 
 const loseQuorum = () => {
@@ -194,6 +197,28 @@ test('commands on one folder take turns', async () => {
   const { code, complaints } = await log().run('backup', log().set, '--retry', '0');
   await lock.release();
   expect([code, complaints]).toEqual([1, expect.stringContaining('another backup is running')]);
+});
+
+test('a run that is killed in its download leaves the set intact, and the next run tidies up', async () => {
+  await log().backUp();
+  await log().append(2);
+  const { store } = log().node;
+  const { promise: isDownloading, resolve: hasBegun } = Promise.withResolvers();
+  const { promise: isKilled, resolve: hasEnded } = Promise.withResolvers();
+  const readFrames = store.readFrames.bind(store);
+  jest.spyOn(store, 'readFrames').mockImplementationOnce(async (...args) => {
+    hasBegun(null);
+    await isKilled;
+    return readFrames(...args);
+  });
+  const child = spawn(process.execPath, [RLOG, 'backup', log().set, '--url', log().url], { stdio: 'ignore' });
+  await isDownloading;
+  child.kill('SIGKILL');
+  hasEnded(await once(child, 'exit'));
+  expect((await log().names()).map((name) => extname(name))).toEqual(['.backup', '.part', '.lock']);
+  expect((await log().restore(log().set)).messages).toEqual(texts(1, 50));
+  expect(await log().backUp()).toMatchObject({ added: 'increment', seq: 52 });
+  expect((await log().names()).map((name) => extname(name))).toEqual(['.backup', '.backup']);
 });
 
 test('a run opens no file in the middle of a chain, and none of an earlier chain', async () => {
