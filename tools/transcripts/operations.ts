@@ -21,15 +21,15 @@ class Operations {
 
   constructor(home: string) {
     const data = join(home, 'data');
-    const backup = join(home, 'log.backup');
+    const backups = join(home, 'backups');
     this.place = {
       cwd: ROOT,
-      real: (command) => command.replaceAll('./data', data).replaceAll('./log.backup', backup),
+      real: (command) => command.replaceAll('./data', data).replaceAll('./backups', backups),
       // Without the noise of the build.
       shown: (text) =>
         text
           .replaceAll(data, './data')
-          .replaceAll(backup, './log.backup')
+          .replaceAll(backups, './backups')
           .replaceAll(/\S*\.\.\/\S*\/data\//g, './data/')
           .replaceAll('building …\n', '')
           .trimEnd(),
@@ -79,13 +79,15 @@ class Operations {
     await this.start();
     await untilAllVote();
     await run(this.place, append('hello'));
+    await terminal.type('npx rlog backup ./backups/');
     await run(this.place, PAID);
-    await terminal.type('npx rlog backup ./log.backup');
-    await terminal.type('npx rlog verify ./log.backup');
+    terminal.say('one entry later');
+    await terminal.type('npx rlog backup ./backups/');
+    await terminal.type('npx rlog verify ./backups');
     await this.stop();
     terminal.say('all nodes and the broker are lost');
     await terminal.type('rm -r ./data');
-    await terminal.type('npx rlog restore ./log.backup --data ./data/master');
+    await terminal.type('npx rlog restore ./backups --data ./data/master');
   }
 
   /** A log of three files, of which the last one is kept. */
