@@ -6,7 +6,7 @@ import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BackupFile, readBackup, scanBackup } from '#storage/backup/file';
 import { type BackupPosition, encodeEnd, encodeHeader } from '#storage/backup/format';
-import { fileNameOf, newChainName } from '#storage/backup/set';
+import { fileNameOf, newChainName } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 
 /** The bytes that are copied at once. */

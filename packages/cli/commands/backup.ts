@@ -8,7 +8,7 @@ import { nameField, pathField, textField } from '#process/setting-fields';
 import { keptEntries } from '#protocol/entry';
 import type { Dropped } from '#storage/backup/dropped';
 import type { Restored } from '#storage/backup/restore';
-import { patternOf } from '#storage/backup/set';
+import { patternOf } from '#storage/backup/set/files';
 import { eraseSteps } from '../backup/erase-steps';
 import { ALLOW_STALE } from '../backup/freshness';
 import { restoreWarnings } from '../backup/restore-warnings';

@@ -58,7 +58,7 @@ export interface BackupPosition {
 }
 
 /**
- * The header repeats what the log's epoch records say about its restore, so that a backup set (set.ts) can
+ * The header repeats what the log's epoch records say about its restore, so that a backup set (set/files.ts) can
  * relate two logs without reading their records. Nodes of 0.10.0 leave those fields out.
  */
 export interface BackupHeader extends Pick<EpochControl, 'restoredAt' | 'formerLogs' | 'erasedInRestore'> {

@@ -1,10 +1,10 @@
-/** Opens the folder of a backup set (shared/storage/backup/set.ts) for the commands that use one. */
+/** Opens the folder of a backup set (shared/storage/backup/set/files.ts) for the commands that use one. */
 import { existsSync } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
-import { type Chain, listSet } from '#storage/backup/set';
+import { type Chain, listSet } from '#storage/backup/set/files';
 import { MANIFEST } from '#storage/disk/format/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { type StoreLock, takeStoreLock } from '#storage/disk/io/lock/lock';

@@ -10,7 +10,7 @@ import { nullIfMissing } from '#process/system-error';
 import { logIdOf } from '#protocol/identity';
 import { asBackupFault, BackupError } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
-import { type Chain, lacksErasureOf, patternOf, readSetFile, type SetFile } from '#storage/backup/set';
+import { type Chain, lacksErasureOf, patternOf, readSetFile, type SetFile } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { StoreLock } from '#storage/disk/io/lock/lock';
 import type { Host } from '../../io/host';

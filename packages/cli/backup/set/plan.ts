@@ -6,7 +6,7 @@ import { RlogError } from '#client/errors';
 import { extendsLog, logIdOf } from '#protocol/identity';
 import { asBackupFault, BackupError, type BackupFile } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
-import { type Chain, lastFileOf, linkedFilesOf, readSetFile, type SetFile } from '#storage/backup/set';
+import { type Chain, lastFileOf, linkedFilesOf, readSetFile, type SetFile } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { type ChainEnded, chainEndOf } from '../chain-end';
 

@@ -1,6 +1,6 @@
 /** Prints what a run of `rlog backup DIR` has added to a set, deleted from it, and left to the operator. */
 import { RlogError } from '#client/errors';
-import { type Chain, patternOf } from '#storage/backup/set';
+import { type Chain, patternOf } from '#storage/backup/set/files';
 import type { Local } from '../../command-line/command';
 import { inOneLine } from '../../io/output';
 import { savedOf } from '../saved';

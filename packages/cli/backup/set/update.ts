@@ -8,7 +8,7 @@ import { RlogError } from '#client/errors';
 import { systemErrorCode } from '#process/system-error';
 import { logIdOf } from '#protocol/identity';
 import type { BackupFile } from '#storage/backup/file';
-import { type Chain, fileNameOf, listSet, newChainName } from '#storage/backup/set';
+import { type Chain, fileNameOf, listSet, newChainName } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { StoreLock } from '#storage/disk/io/lock/lock';
 import { giveToFolderOwner } from '#storage/folder-owner';

@@ -1,6 +1,6 @@
 /** Checks every record of the chains of a backup set, with the code that a restore reads them by. */
 import { asBackupFault, BackupError, type BackupFile, scanBackup } from '#storage/backup/file';
-import { type Chain, patternOf, readChain } from '#storage/backup/set';
+import { type Chain, patternOf, readChain } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { Local } from '../../command-line/command';
 import type { Host } from '../../io/host';

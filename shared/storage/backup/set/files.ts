@@ -17,9 +17,9 @@
  */
 import { join } from 'node:path';
 import { logIdOf } from '#protocol/identity';
-import type { FileSystem } from '../disk/io/file-system';
-import { BackupError, type BackupFile, checkedChain, isFull, readBackup, readEach } from './file';
-import type { BackupHeader } from './format';
+import type { FileSystem } from '#storage/disk/io/file-system';
+import { BackupError, type BackupFile, checkedChain, isFull, readBackup, readEach } from '../file';
+import type { BackupHeader } from '../format';
 
 const EXTENSION = '.backup';
 const NAME = /^(\d{8}T\d{6}\.\d{3}Z-\w+)-(\d{12,15})-(?:full|after(\d{1,15}))-(\d{1,15})\.backup$/;

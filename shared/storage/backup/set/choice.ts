@@ -1,5 +1,5 @@
 /**
- * Chooses the chain of a backup set (set.ts) for a point-in-time restore.
+ * Chooses the chain of a backup set (files.ts) for a point-in-time restore.
  *
  * A chain *holds* a moment if it begins before it and reaches it. The newest such chain is used, unless a
  * later trim has taken entries from it that an older one still has. The choice is left to the operator in
@@ -9,12 +9,12 @@
  *   records. The same seq or time can then stand for two different states.
  * - A later chain records an erasure that the chain lacks, so the restore would bring erased entries back.
  */
-import type { FileSystem } from '../disk/io/file-system';
-import type { LaterBackups } from './dropped';
-import { asBackupFault, BackupError, type BackupFile, firstTimeOf } from './file';
-import { RestoreRefused } from './filling';
-import type { Until } from './restore-point';
-import { type Chain, lacksErasureOf, lastFileOf, linkedFilesOf, patternOf, readChain, readSetFile } from './set';
+import type { FileSystem } from '#storage/disk/io/file-system';
+import type { LaterBackups } from '../dropped';
+import { asBackupFault, BackupError, type BackupFile, firstTimeOf } from '../file';
+import { RestoreRefused } from '../filling';
+import type { Until } from '../restore-point';
+import { type Chain, lacksErasureOf, lastFileOf, linkedFilesOf, patternOf, readChain, readSetFile } from './files';
 
 const NAME_THE_FILES = 'Name the files to restore, or their chain with --chain';
 
