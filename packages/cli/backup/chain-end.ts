@@ -36,6 +36,7 @@ export function chainEndOf({ path, header, end }: BackupFile, live: BackupHeader
  * only in records that it has yet to truncate.
  */
 export function chainEndIn(refusal: RlogError, { path }: BackupFile, knowsHistory: boolean): ChainEnded | null {
+  if (refusal instanceof ChainEnded) return refusal;
   if (isRefusal(refusal, 'trimmed')) return new ChainEnded('trim', `the log was trimmed beyond the end of ${path}`);
   if (!isRefusal(refusal, 'other-history') || !knowsHistory) return null;
   return new ChainEnded('restore', `the log was restored, forced or erased after ${path} was made`);

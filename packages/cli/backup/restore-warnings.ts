@@ -8,16 +8,20 @@
  */
 import { keptEntries } from '#protocol/entry';
 import type { Restored } from '#storage/backup/restore';
+import type { Sequel } from '#storage/backup/set/choice';
 import { entryCount } from '../io/output';
 
 const CONTROL_NAMES = { trim: 'a trim', members: 'a change of members' } as const;
 
 /** Returns one warning for each difference. */
-export function restoreWarnings({ last, omitted, dropped, deviations, erased }: Restored): readonly string[] {
+export function restoreWarnings(restored: Restored & Pick<Sequel, 'erasedIn'>): readonly string[] {
+  const { last, omitted, dropped, deviations, erased, erasedIn } = restored;
   const { trimmed = 0, beyond = 0, sameMessage = 0, unblanked = 0 } = erased ?? {};
-  const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;
+  const { missing, idsFrom, undonePurge, undated, backupEnd, laterRestore } = deviations;
   const omittedControls = undated?.map((kind) => CONTROL_NAMES[kind]).join(' and ');
   return [
+    erasedIn &&
+      `The later chain ${erasedIn.name} records an erasure, whose entries this restore may bring back. Erase them again.`,
     // `last` is the seq of the last restored entry. `omitted` more entries were left out, because the restore
     // would otherwise end inside their atomic append.
     omitted > 0 && `Entry ${last + omitted} is inside an atomic append, so the restore stops before entry ${last + 1}.`,
@@ -36,6 +40,8 @@ export function restoreWarnings({ last, omitted, dropped, deviations, erased }: 
       `The restore leaves out ${omittedControls} after entry ${last}: the backup cannot tell whether that was before --until.`,
     backupEnd &&
       `The backup ends before --until: it was made at ${backupEnd.madeAt}, and its last entry is ${backupEnd.seq}.`,
+    laterRestore !== undefined &&
+      `This log was made by a restore at ${laterRestore}, after --until. The result lacks what that restore dropped.`,
     trimmed > 0 &&
       `Already trimmed: ${entryCount(trimmed)} of those to erase. The id index may keep a checksum of each message.`,
     beyond > 0 &&

@@ -4,14 +4,13 @@
  */
 import { RlogError } from '#client/errors';
 import { inChainOrder } from '#storage/backup/chains';
-import type { LaterBackups } from '#storage/backup/dropped';
 import { Erasure } from '#storage/backup/erasure';
-import { type BackupFile, readBackups } from '#storage/backup/file';
+import { BackupError, type BackupFile, readBackups } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
 import { type Restored, RestoreRefused, restoreStore } from '#storage/backup/restore';
 import type { Until } from '#storage/backup/restore-point';
-import { chooseChain } from '#storage/backup/set/choice';
-import { type Chain, readChain } from '#storage/backup/set/files';
+import { chooseChain, type Sequel, sequelOf } from '#storage/backup/set/choice';
+import { type Chain, chainNamed, readChain } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { Local } from '../command-line/command';
 import { WrongUse } from '../io/outcome';
@@ -39,11 +38,10 @@ interface Wanted {
 }
 
 /** The backups to restore. */
-interface Source {
+interface Source extends Sequel {
   readonly backups: readonly BackupFile[];
   /** Their chain, or null if they were named as files. */
   readonly chain: Chain | null;
-  readonly later?: LaterBackups;
 }
 
 /**
@@ -54,37 +52,44 @@ interface Source {
 export async function restore(
   wanted: Wanted,
   local: Local,
-): Promise<Restored & Pick<Source, 'chain'> & { readonly source: BackupHeader }> {
+): Promise<Restored & Pick<Source, 'chain' | 'erasedIn'> & { readonly source: BackupHeader }> {
   const { list, streams } = wanted;
   const { host } = local;
   const listed = list === null ? new Map() : await readEraseList(list, host);
   const isErasing = list !== null || streams !== null;
   const erasure = isErasing ? new Erasure(listed, new Set(streams)) : undefined;
   try {
-    const { backups, chain, later } = await sourceOf(wanted, local);
+    const { backups, chain, later, erasedIn } = await sourceOf(wanted, local);
     const source = backups.at(-1) as BackupFile;
     const last = (later?.backups.at(-1) ?? source).end.seq;
     const onProgress = (seq: number) =>
       host.progress(`${seq} of ${last} entries read, ${Math.floor((100 * seq) / Math.max(last, 1))} %`);
     const restored = await restoreStore({ ...wanted, backups, later, erasure, onProgress });
-    return { ...restored, chain, source: source.header };
+    return { ...restored, chain, erasedIn, source: source.header };
   } catch (error) {
     if (error instanceof RestoreRefused) throw new RlogError(error.message, false, { cause: error });
-    throw error;
+    if (!(error instanceof BackupError) || !(await isSet(wanted))) throw error;
+    const advice = 'To restore less, name the intact files before that place, or another chain with --chain';
+    throw new RlogError(`${error.message}. ${advice}`, false, { cause: error });
   }
 }
 
-async function sourceOf({ files, chain: name, until }: Wanted, local: Local): Promise<Source> {
-  const [directory = ''] = files;
-  if (files.length > 1 || !(await isFolder(directory))) {
-    if (name !== null) throw new WrongUse('--chain needs the folder of a backup set');
+async function isSet({ files }: Wanted): Promise<boolean> {
+  return files.length === 1 && isFolder(files[0] as string);
+}
+
+async function sourceOf(wanted: Wanted, local: Local): Promise<Source> {
+  const { files, chain: name, until } = wanted;
+  if (!(await isSet(wanted))) {
+    if (name !== null) throw new WrongUse('--chain needs the folder of a backup set, and quotes around a *');
     return { backups: await readBackups(nodeFileSystem, files, inChainOrder), chain: null };
   }
+  const directory = files[0] as string;
   const chains = await chainsIn(directory, local);
-  const newest = chains.at(-1);
-  if (newest === undefined) throw new RestoreRefused(`${directory} is a folder without a backup set`);
-  const named = name === null ? newest : chains.find((each) => each.name === name);
-  if (named === undefined) throw new RestoreRefused(`${directory} has no chain ${name}: rlog verify lists its chains`);
-  const choice = name === null && until !== null ? await chooseChain(nodeFileSystem, chains, until) : { chain: named };
-  return { ...choice, backups: await readChain(nodeFileSystem, choice.chain) };
+  if (chains.length === 0) throw new RestoreRefused(`${directory} is a folder without a backup set`);
+  const chain = name === null ? await chooseChain(nodeFileSystem, chains, until) : chainNamed(chains, name);
+  if (chain === null)
+    throw new RestoreRefused(`--chain ${name} names no single chain of ${directory}: rlog verify lists them`);
+  const backups = await readChain(nodeFileSystem, chain);
+  return { chain, backups, ...(await sequelOf(nodeFileSystem, chains.slice(chains.indexOf(chain)), until !== null)) };
 }

@@ -23,7 +23,7 @@ import { type Unfinished, writeNewFile } from '../io/new-file';
 import { WrongUse } from '../io/outcome';
 import { notifyOfWait, sizeOf } from '../io/output';
 import { isSink, writeThrough } from '../io/sink';
-import { chainEndIn, chainEndOf, TAKE_A_FULL_BACKUP } from './chain-end';
+import { ChainEnded, chainEndIn, chainEndOf, TAKE_A_FULL_BACKUP } from './chain-end';
 import { confirmedOrStale, holdersOfLog, warnOfUncommitted } from './freshness';
 import { committedHeader, type Download, download } from './remote';
 import { spoolTo, withSeekable } from './spool';
@@ -207,9 +207,11 @@ async function upToDateDownload({ url }: SeenNode, { earlier, required, context 
 }
 
 /** Returns why a backup with this header does not reach the required record, or null if it is acceptable. */
-function shortfall({ log, last }: BackupHeader, required: BackupHeader | null): RlogError | null {
+function shortfall({ log, last, first = 1 }: BackupHeader, required: BackupHeader | null): RlogError | null {
   if (required === null) return null;
   if (log !== required.log) return new RlogError(`it holds log ${log}, and the master holds ${required.log}`, false);
+  if (last.index === required.last.index && first < (required.first ?? 1))
+    return new RlogError(`it does not know yet that the entries before ${required.first} have expired`, false);
   if (last.index >= required.last.index) return null;
   return new RlogError(`its commit index is ${last.index}, and the master's is ${required.last.index}`, false);
 }
@@ -240,6 +242,13 @@ async function save({ size, start, rest }: Download, { file }: Unfinished, task:
 async function verified(path: string, url: string, { earlier, context }: Task): Promise<BackupFile> {
   try {
     const backup = await readBackup(nodeFileSystem, path);
+    // A restore of the same log can keep a position, and yet have other entries before it, such as blanks.
+    if (
+      earlier !== null &&
+      backup.header.log !== earlier.header.log &&
+      backup.header.after.checksum !== earlier.end.checksum
+    )
+      throw new ChainEnded('restore', `the log was restored after ${earlier.path} was made`);
     if (earlier !== null) checkFollows(backup, earlier);
     await scanBackup(nodeFileSystem, backup, undefined, async (offset) =>
       context.host.progress(`${sizeOf(offset)} of ${sizeOf(backup.framesTo)} verified`),

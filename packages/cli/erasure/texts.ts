@@ -66,7 +66,7 @@ export function unfinishedText(erased: Erasure): string {
 
 export function copiesText({ standbys, removed, committedStream, rejectedQueue }: Erasure['copies']): string {
   const copies = [
-    'backups and exports: take a full backup, and delete the earlier ones',
+    'backups and exports: take a full backup, and delete the earlier ones (rlog backup DIR takes one, and names them)',
     "the broker's files",
     ...standbys.map((node) => `the folder of the standby ${node}`),
     ...removed.map((node) => `the folder of the removed node ${node}`),

@@ -16,7 +16,12 @@ import {
 /** Returns the backups in the order in which a restore needs them. */
 export function inChainOrder(backups: readonly BackupFile[]): BackupFile[] {
   return backups.toSorted(
-    (a, b) => a.header.after.index - b.header.after.index || +isFull(b) - +isFull(a) || a.end.index - b.end.index,
+    (a, b) =>
+      a.header.after.index - b.header.after.index ||
+      +isFull(b) - +isFull(a) ||
+      a.end.index - b.end.index ||
+      // Of two increments without records, the one by which more entries have expired is the later.
+      (a.header.first ?? 1) - (b.header.first ?? 1),
   );
 }
 

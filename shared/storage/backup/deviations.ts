@@ -31,6 +31,8 @@ export interface Deviations {
    * backup.
    */
   readonly backupEnd?: { readonly seq: number; readonly madeAt: string };
+  /** The time of a restore after the point, which may have dropped entries that the log had at the point. */
+  readonly laterRestore?: string;
 }
 
 /** The state of the log at the point, according to the restored records. */
@@ -66,7 +68,7 @@ export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[]
     throw new RestoreRefused(
       `the backup no longer has the entries up to ${lastDropped}, and so cannot give the log at --until: it begins with entry ${lastDropped + 1}. Use an earlier backup`,
     );
-  const { undated, snapshotIdsFrom, newestPurge } = point;
+  const { undated, snapshotIdsFrom, newestPurge, laterRestore } = point;
   const firstUnpurged = Math.max(purge, lastDropped + 1, state.keepsTrims ? point.newestFirst : 1);
   const undoesPurge = restoresEntries && newestPurge > firstUnpurged;
   const newest = backups.at(-1);
@@ -77,5 +79,6 @@ export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[]
     ...(undoesPurge && { undonePurge: newestPurge }),
     ...(undated.length > 0 && { undated }),
     ...(point.isBeyondBackups && backupEnd && { backupEnd }),
+    ...(laterRestore !== null && { laterRestore }),
   };
 }

@@ -124,8 +124,12 @@ export function checkIsFull(backup: BackupFile): void {
 }
 
 /** Throws a `BackupError` unless the backup begins where `before` ends. */
-export function checkFollows({ path, header: { after } }: BackupFile, before: BackupFile): void {
+export function checkFollows(backup: BackupFile, before: BackupFile): void {
+  const { path, header } = backup;
+  const { after } = header;
   if (positionKey(before.end) === positionKey(after)) return;
+  if (isFull(backup))
+    throw new BackupError(path, `begins another chain than that of ${before.path}: name one chain, or a set's folder`);
   const what =
     after.index === before.end.index
       ? `is of another history than ${before.path}`

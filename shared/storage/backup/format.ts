@@ -89,6 +89,8 @@ export interface BackupHeader extends Pick<EpochControl, 'restoredAt' | 'formerL
    * none. An earlier backup of this log that ends before that record may still have the erased entries.
    */
   readonly erasure?: Pick<BackupPosition, 'index' | 'seq'>;
+  /** The seq below which the trims up to `last` purge the entries. It is absent without a purge, and in 0.10.0. */
+  readonly purge?: number;
   /** The position at which the backup ends. That is the node's commit index, or `after` if that is higher. */
   readonly last: Pick<BackupPosition, 'index' | 'seq' | 'epoch'>;
 }
@@ -117,6 +119,7 @@ const HEADER = z.object({
   snapshotBytes: COUNT.optional(),
   first: COUNT.optional(),
   lastInput: COUNT.optional(),
+  purge: COUNT.optional(),
   erasure: z.object({ index: COUNT, seq: COUNT }).optional(),
 });
 const END = z.union([z.object({ records: COUNT, entries: COUNT, end: POSITION }), z.object({ stopped: z.string() })]);

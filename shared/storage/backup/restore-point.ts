@@ -34,6 +34,8 @@ export class RestorePoint {
   private readonly held: LogRecord[] = [];
   private hasPassedPoint = false;
   private hasTakenEntry = false;
+  /** The time of the first entry after the point, or null while there is none. */
+  private firstLaterTime: string | null = null;
   /**
    * The snapshot may lack the ids of the entries below this seq, because a trim in the first backup has
    * expired them. That trim may lie after the point.
@@ -84,6 +86,29 @@ export class RestorePoint {
   }
 
   /**
+   * The seq of the first entry that retention had not expired by the point, as far as the backups tell. A
+   * header has it only if no trim record covers the expired entries.
+   */
+  get firstUnexpired(): number {
+    const { until } = this;
+    const precedesPoint = (backup: BackupFile): boolean =>
+      until === null || ('seq' in until ? backup.end.seq < until.seq : this.wasMadeByPoint(backup));
+    return this.backups.findLast(precedesPoint)?.header.first ?? 1;
+  }
+
+  /**
+   * The time of a restore that made the backups' log after the point, and that may have dropped entries which
+   * the former log had at the point. It is null if there is no such restore, or it has kept a later entry.
+   */
+  get laterRestore(): string | null {
+    const { until, firstLaterTime } = this;
+    const restoredAt = this.backups.at(-1)?.header.restoredAt;
+    if (until === null || 'seq' in until || restoredAt === undefined) return null;
+    const keptLaterEntry = firstLaterTime !== null && firstLaterTime < restoredAt;
+    return until.time.getTime() < Date.parse(restoredAt) && !keptLaterEntry ? restoredAt : null;
+  }
+
+  /**
    * The kinds of the undated control records, for the operator's warning. An epoch record changes no state,
    * and the first master repeats a format record, so these do not count.
    */
@@ -97,7 +122,10 @@ export class RestorePoint {
     if (record.control !== null)
       return this.routeControl({ ...record, bytes: Buffer.from(record.bytes) }, backup, sink);
     this.hasPassedPoint ||= this.isLater(record);
-    if (this.hasPassedPoint) return this.dropped.drop(record);
+    if (this.hasPassedPoint) {
+      this.firstLaterTime ??= entryOf(record.bytes).ts;
+      return this.dropped.drop(record);
+    }
     this.release(sink);
     this.hasTakenEntry = true;
     if (this.until !== null) this.dropped.keep(record);
@@ -112,9 +140,12 @@ export class RestorePoint {
     const { control } = record;
     if (control?.control === 'trim') this.newestPurge = Math.max(this.newestPurge, control.purge ?? 1);
     if (control !== null) return true;
-    this.hasPassedPoint ||= this.isLater(record);
     this.dropped.drop(record);
-    return this.hasPassedPoint;
+    if (this.hasPassedPoint) return true;
+    const isLater = this.isLater(record);
+    // After a gap, an entry does not show that the backups reach the point.
+    this.hasPassedPoint = isLater && record.seq === (this.backups.at(-1)?.end.seq ?? 0) + 1;
+    return isLater;
   }
 
   private routeControl(record: LogRecord, backup: BackupFile, sink: RecordSink): void {

@@ -255,8 +255,8 @@ async function beginTrimmed(
 }
 
 /**
- * Opens the store, appends the records up to `until`, and saves the hard state. A restore without `until`
- * then drops the entries that retention had expired, and an erasure drops all trimmed entries.
+ * Opens the store, appends the records up to `until`, and saves the hard state. It then drops the entries
+ * that retention had expired by then, and an erasure drops all trimmed entries.
  */
 async function fill(
   options: RestorePlan,
@@ -292,8 +292,7 @@ async function fill(
       Math.max(firstUnexpired, point.newestFirst, opened.firstSeqAt(lastIndex)),
       last + 1,
     );
-    if (until === null || erasure !== undefined)
-      await dropExpired(store, erasure === undefined ? firstUnexpired : firstUntrimmed);
+    await dropExpired(store, erasure === undefined ? Math.min(point.firstUnexpired, last + 1) : firstUntrimmed);
     const firstKept = Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1);
     const trimmed = trimmedRange({
       first: firstKept,
@@ -339,7 +338,8 @@ async function copyRecords({ backups, onProgress }: RestorePlan, point: RestoreP
 
 /** Reads the later backups, and returns the counts of all entries after the seq `last`. */
 async function countDropped(options: RestorePlan, point: RestorePoint, last: number): Promise<Dropped> {
-  const { backups, later = { backups: [], isComplete: true }, onProgress } = options;
+  const { backups, later = { backups: [], isComplete: true, purge: 1 }, onProgress } = options;
+  point.newestPurge = Math.max(point.newestPurge, later.purge);
   const own = backups.at(-1) as BackupFile;
   let { index, seq } = own.end;
   for (const backup of later.backups) {

@@ -140,7 +140,9 @@ export class BackupSource {
     const trimPoint = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });
     const erasureIndex = outline.erasureAt(last);
     const erasure = erasureIndex > 0 && { erasure: { index: erasureIndex, seq: outline.seqAt(erasureIndex) } };
-    const about = { log, logName, node, madeAt: now.toISOString(), ...trimPoint, ...erasure, ...originOf(outline) };
+    const purge = outline.purgeAt(last) > 1 && { purge: outline.purgeAt(last) };
+    const facts = { ...trimPoint, ...purge, ...erasure, ...originOf(outline) };
+    const about = { log, logName, node, madeAt: now.toISOString(), ...facts };
     try {
       const after = this.positionAt(from, await store.checksumAt(from));
       const snapshot = since === null && baseIndex > 0 ? await this.snapshotPiece(baseIndex, 0) : null;

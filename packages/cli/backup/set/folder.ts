@@ -4,6 +4,7 @@ import { rm, stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
+import { systemErrorCode } from '#process/system-error';
 import { type Chain, listSet } from '#storage/backup/set/files';
 import { MANIFEST } from '#storage/disk/format/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
@@ -50,15 +51,28 @@ export async function withLockedSet<Result>(
   if (existsSync(join(directory, MANIFEST)))
     throw new RlogError(`${directory} is the data folder of a node: name another folder for the backups`, false);
   await nodeFileSystem.makeDirectory(directory);
-  const lock = await awaitLock(directory, context);
+  const lock = await awaitLock(directory, context).catch(async (error: unknown) => {
+    // Only a command that has found the lock free or abandoned tries to write it, so no other is running.
+    if (!isDiskFull(error)) throw error;
+    await removeUnfinished(directory);
+    return awaitLock(directory, context);
+  });
   try {
-    // Only the holder of the lock writes such a file, so these are the remains of killed commands.
-    for (const name of await nodeFileSystem.list(directory))
-      if (UNFINISHED.test(name)) await rm(join(directory, name), { force: true });
+    await removeUnfinished(directory);
     return await use(lock);
   } finally {
     await lock.release();
   }
+}
+
+export function isDiskFull(error: unknown): boolean {
+  return [error, Object(error).cause].some((each) => ['ENOSPC', 'EDQUOT'].includes(systemErrorCode(each) ?? ''));
+}
+
+/** Removes the remains of killed commands. Only the holder of the lock writes such a file. */
+async function removeUnfinished(directory: string): Promise<void> {
+  for (const name of await nodeFileSystem.list(directory))
+    if (UNFINISHED.test(name)) await rm(join(directory, name), { force: true });
 }
 
 async function awaitLock(directory: string, context: Context): Promise<StoreLock> {

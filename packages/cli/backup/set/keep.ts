@@ -1,18 +1,25 @@
 /**
  * Deletes the chains of a set that `--keep` no longer needs, and finds those that it leaves to the operator.
  *
- * A chain gives the log at every moment from its full backup on. So once a later chain of the same log is as
- * old as `--keep`, the earlier ones serve no moment within that time. They are deleted only after the later
- * chain has been read whole.
+ * A chain gives the log at every moment from its full backup on. So once a later chain of the same history is
+ * as old as `--keep`, the earlier ones serve no moment within that time. They are deleted only after the later
+ * chain has been read whole. No command writes to such chains, so deleting them needs no lock.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { logIdOf } from '#protocol/identity';
 import { asBackupFault, BackupError } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
-import { type Chain, lacksErasureOf, patternOf, readSetFile, type SetFile } from '#storage/backup/set/files';
+import { type Chain, listSet, patternOf } from '#storage/backup/set/files';
+import {
+  areRelated,
+  type Ends,
+  endsOf,
+  isReadable,
+  lacksErasureOf,
+  type Unreadable,
+} from '#storage/backup/set/history';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
-import type { StoreLock } from '#storage/disk/io/lock/lock';
 import type { Host } from '../../io/host';
 import { verifyChain } from './verify';
 
@@ -23,75 +30,77 @@ export interface Keep {
   readonly expiresErased: boolean;
 }
 
+/** Each list has its oldest chain first. */
 export interface Tidied {
   readonly deleted: readonly Chain[];
-  /** The chains of the logs from which this log was restored. They may be the only copy of some entries. */
+  /** The chains from before a restore or a force, and of other logs. They may be the only copy of entries. */
   readonly former: readonly Chain[];
-  /** The remaining chains of this log that were made before an erasure. */
+  /** The remaining chains that were made before an erasure. */
   readonly erased: readonly Chain[];
-  /** The damage for which nothing was deleted, or null if there is none. */
+  /** The damage for which nothing was deleted, with advice. It is null if there is none. */
   readonly fault: string | null;
 }
 
-interface Parts {
-  /** A current header of the log. */
-  readonly live: BackupHeader;
-  /** Null deletes nothing. */
-  readonly keep: Keep | null;
-  readonly lock: StoreLock;
-  readonly host: Host;
-}
-
 /**
- * @param chains the chains of the set, oldest first
- * @throws a system error, or a `StorageError` if another command has taken the lock over
+ * @param live a current header of the log
+ * @param keep null deletes nothing
+ * @throws a system error
  */
-export async function tidy(chains: readonly Chain[], parts: Parts): Promise<Tidied> {
-  const { live, keep, host } = parts;
-  const own = chains.filter(({ log }) => log === logIdOf(live.log));
-  const former = chains.filter(({ log }) => log !== logIdOf(live.log));
-  const erased: Chain[] = [];
-  if (live.erasure !== undefined)
-    for (const chain of own) {
-      const header = await firstHeaderOf(chain);
-      if (header === null || lacksErasureOf(header, live)) erased.push(chain);
-    }
+export async function tidy(directory: string, live: BackupHeader, keep: Keep | null, host: Host): Promise<Tidied> {
+  const { chains } = await listSet(nodeFileSystem, directory);
+  const ofLog = chains.filter(({ log }) => log === logIdOf(live.log));
+  const others = chains.filter((chain) => !ofLog.includes(chain));
+  // The other logs count as earlier, even if their files are newer.
+  const all = await endsOf(nodeFileSystem, [...others, ...ofLog]);
+  const own = all.filter(({ chain, history }) => history === 0 && ofLog.includes(chain));
+  const former = chainsOf(all.filter((ends) => !own.includes(ends)));
+  const erased = chainsOf(beforeErasures(all, live));
   const nothing = { deleted: [], former, erased, fault: null };
   // One clock that runs ahead must not make chains look old, so the age counts up to the earlier of two.
   const nowMs = Math.min(Date.now(), Date.parse(live.madeAt));
-  const successor = keep === null ? undefined : await newestBy(own, nowMs - keep.ms, nowMs);
+  const successor = keep === null ? undefined : own.find((ends) => nowMs - begunMsOf(ends, nowMs) >= keep.ms);
   if (successor === undefined) return nothing;
-  const deleted = own.slice(0, own.indexOf(successor)).filter((each) => keep?.expiresErased || !erased.includes(each));
+  const replaced = chainsOf(own.slice(own.indexOf(successor) + 1));
+  const deleted = replaced.filter((chain) => keep?.expiresErased || !erased.includes(chain));
   if (deleted.length === 0) return nothing;
-  const checked = await verifyChain(successor, host).catch(asBackupFault);
-  if (checked instanceof BackupError)
-    return { ...nothing, fault: `${checked.message}. Move ${patternOf(successor)} out of the folder` };
-  for (const chain of deleted) await remove(chain, parts.lock);
+  const checked = await verifyChain(successor.chain, host).catch(asBackupFault);
+  if (checked instanceof BackupError) {
+    const first =
+      successor === own[0] ? 'That is the newest chain, so run this command with --full. Then move' : 'Move';
+    return { ...nothing, fault: `${checked.message}. ${first} ${patternOf(successor.chain)} out of the folder` };
+  }
+  for (const chain of deleted) await remove(chain);
   return { deleted, former, erased: erased.filter((chain) => !deleted.includes(chain)), fault: null };
 }
 
-/** Returns the newest chain that was begun by `dueMs`, by the clocks of both its writer and its node. */
-async function newestBy(chains: readonly Chain[], dueMs: number, nowMs: number): Promise<Chain | undefined> {
-  for (const chain of chains.toReversed()) {
-    // A name from the future says nothing: every name follows the previous one, even after a wrong clock.
-    if (chain.begunMs > dueMs && chain.begunMs <= nowMs) continue;
-    const header = await firstHeaderOf(chain);
-    if ((header === null ? chain.begunMs : Date.parse(header.madeAt)) <= dueMs) return chain;
-  }
-  return undefined;
+function chainsOf(newestFirst: readonly (Ends | Unreadable)[]): Chain[] {
+  return newestFirst.map(({ chain }) => chain).reverse();
 }
 
-/** Returns the header of the chain's first file, or null if that is damaged. */
-async function firstHeaderOf(chain: Chain): Promise<BackupHeader | null> {
-  const first = await readSetFile(nodeFileSystem, chain, chain.files[0] as SetFile).catch(asBackupFault);
-  return first instanceof BackupError ? null : first.header;
+/** Returns the chains that lack an erasure of the live log or of a later chain. An unreadable one may. */
+function beforeErasures(newestFirst: readonly (Ends | Unreadable)[], live: BackupHeader): (Ends | Unreadable)[] {
+  const isErased = ({ erasure, erasedInRestore }: BackupHeader) => erasure !== undefined || erasedInRestore;
+  const later = [live].filter(isErased);
+  return newestFirst.filter((ends) => {
+    if (!isReadable(ends)) return later.length > 0;
+    const { header } = ends.last;
+    if (!areRelated(header, live)) return false;
+    const lacksErasure = later.some((each) => lacksErasureOf(header, each));
+    if (isErased(header)) later.push(header);
+    return lacksErasure;
+  });
+}
+
+/** Returns when the chain was begun, by the later of two clocks: that of its writer and that of its node. */
+function begunMsOf(ends: Ends | Unreadable, nowMs: number): number {
+  const { begunMs } = ends.chain;
+  if (!isReadable(ends)) return begunMs;
+  // A name from the future says nothing: every name follows the previous one, even after a wrong clock.
+  return Math.max(Date.parse(ends.full.header.madeAt), begunMs > nowMs ? 0 : begunMs);
 }
 
 /** Deletes the newest file first, so that a kill leaves a shorter chain instead of one with a hole. */
-async function remove({ directory, files }: Chain, lock: StoreLock): Promise<void> {
-  for (const { name } of files.toReversed()) {
-    lock.check();
-    await nodeFileSystem.remove(join(directory, name)).catch(nullIfMissing);
-  }
+async function remove({ directory, files }: Chain): Promise<void> {
+  for (const { name } of files.toReversed()) await nodeFileSystem.remove(join(directory, name)).catch(nullIfMissing);
   await nodeFileSystem.syncDirectory(directory);
 }

@@ -7,6 +7,7 @@ import { extendsLog, logIdOf } from '#protocol/identity';
 import { asBackupFault, BackupError, type BackupFile } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
 import { type Chain, lastFileOf, linkedFilesOf, readSetFile, type SetFile } from '#storage/backup/set/files';
+import { areRelated, newestHeadersOf } from '#storage/backup/set/history';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { type ChainEnded, chainEndOf } from '../chain-end';
 
@@ -44,12 +45,12 @@ export interface LiveLog {
  * @throws RlogError if the set belongs to another log; a system error
  */
 export async function planOf(chains: readonly Chain[], live: LiveLog, wantsFull: boolean): Promise<Plan> {
-  const chain = chains.at(-1);
-  if (chain === undefined) return { add: 'full', reason: 'first' };
-  const known = await newestHeaderOf(chains);
-  checkOwner(chains, known, live.header);
+  if (chains.length === 0) return { add: 'full', reason: 'first' };
+  const headers = await newestHeadersOf(nodeFileSystem, chains);
+  const chain = newestOwnChain(chains, headers, live.header);
+  const known = headers.get(chain.log);
   if (chain.log !== logIdOf(live.header.log)) return { add: 'full', reason: 'restore' };
-  const ends = await endsOf(chain).catch(asBackupFault);
+  const ends = await tipOf(chain).catch(asBackupFault);
   const isBehind = live.header.last.index < lastFileOf(chain).end;
   if (isBehind && (known?.log ?? live.header.log) === live.header.log) {
     // A restore takes the newest chain, so a chain that ends earlier would hide entries.
@@ -62,8 +63,10 @@ export async function planOf(chains: readonly Chain[], live: LiveLog, wantsFull:
   if (ended !== null) return { add: 'full', reason: ended.reason };
   if (wantsFull) return { add: 'full', reason: 'asked' };
   const { index, epoch, reign } = live.header.after;
-  if (index === last.end.index && epoch === last.end.epoch && reign === last.end.reign)
-    return { add: 'nothing', chain, last };
+  const hasNewRecords = index !== last.end.index || epoch !== last.end.epoch || reign !== last.end.reign;
+  // Retention can expire entries without a record, and a restore must not bring those back.
+  const hasExpired = (live.header.first ?? 1) > (last.header.first ?? 1);
+  if (!hasNewRecords && !hasExpired) return { add: 'nothing', chain, last };
   const increment = { add: 'increment', chain, last } as const;
   return isOutweighed ? { add: 'full', reason: 'size', otherwise: increment } : increment;
 }
@@ -74,37 +77,45 @@ export function lostRecords({ directory }: Chain): RlogError {
   return new RlogError(`${what}. Nothing was written; keep this folder, and back up into another one`, false);
 }
 
-async function endsOf(chain: Chain): Promise<{ readonly last: BackupFile; readonly isOutweighed: boolean }> {
+async function tipOf(chain: Chain): Promise<{ readonly last: BackupFile; readonly isOutweighed: boolean }> {
   const [full, ...increments] = linkedFilesOf(chain) as [SetFile, ...SetFile[]];
   await readSetFile(nodeFileSystem, chain, full);
   const last = await readSetFile(nodeFileSystem, chain, increments.at(-1) ?? full);
   return { last, isOutweighed: increments.reduce((sum, { bytes }) => sum + bytes, 0) > full.bytes };
 }
 
-/** Returns the header of the newest file that can be read, or null if there is none. */
-async function newestHeaderOf(chains: readonly Chain[]): Promise<BackupHeader | null> {
-  for (const chain of chains.toReversed())
-    for (const file of chain.files.toReversed()) {
-      const backup = await readSetFile(nodeFileSystem, chain, file).catch(asBackupFault);
-      if (!(backup instanceof BackupError)) return backup.header;
-    }
-  return null;
-}
-
-/** Throws an `RlogError` unless the live log is the newest log of the set, or was restored from the set. */
-function checkOwner(chains: readonly Chain[], known: BackupHeader | null, live: BackupHeader): void {
-  const { directory, log } = chains.at(-1) as Chain;
+/**
+ * Returns the newest chain of the live log, or of the logs that restores connect it with. The chains of other
+ * logs are ignored.
+ * @param headers the newest header of each log in the set
+ * @throws RlogError unless the live log is the log of that chain, or was restored from the set
+ */
+function newestOwnChain(
+  chains: readonly Chain[],
+  headers: ReadonlyMap<string, BackupHeader>,
+  live: BackupHeader,
+): Chain {
   const id = logIdOf(live.log);
-  const refuse = (what: string): never => {
-    throw new RlogError(`${directory} ${what}. Nothing was written; check --url, or name another folder`, false);
-  };
-  if (known !== null && known.logName !== live.logName)
-    refuse(`has the backups of another log, named ${known.logName}. The nodes hold ${live.logName}`);
+  const refusal = (what: string): RlogError =>
+    new RlogError(`${chains[0]?.directory} ${what}. Nothing was written; check --url, or name another folder`, false);
+  const lineage = [id, ...(live.formerLogs ?? [])];
+  const related = chains.filter(({ log }) => {
+    const header = headers.get(log);
+    return header === undefined ? lineage.includes(log) : areRelated(header, live);
+  });
+  const newest = related.at(-1);
+  if (newest === undefined || !related.some(({ log }) => lineage.includes(log))) {
+    const { log } = chains.at(-1) as Chain;
+    const { logName = live.logName } = headers.get(log) ?? {};
+    if (logName !== live.logName)
+      throw refusal(`has the backups of another log, named ${logName}. The nodes hold ${live.logName}`);
+    throw refusal(
+      `has the backups of another log, ${log}. The nodes do not report that their log ${id} was restored from it`,
+    );
+  }
   // Nodes that have outlived a restore or a force must not make their outdated log the newest of the set.
-  if (known !== null && extendsLog(known.log, live.log))
-    refuse(`has the log ${known.log}, which has replaced the nodes' log ${live.log}`);
-  if (log === id) return;
-  if (chains.some((chain) => chain.log === id)) refuse(`has the log ${log}, which has replaced the nodes' log ${id}`);
-  if (!chains.some((chain) => live.formerLogs?.includes(chain.log)))
-    refuse(`has the backups of another log, ${log}, from which the nodes' log ${id} was not restored`);
+  const identity = headers.get(newest.log)?.log ?? newest.log;
+  const isReplaced = newest.log === id ? extendsLog(identity, live.log) : related.some(({ log }) => log === id);
+  if (isReplaced) throw refusal(`has the log ${identity}, which has replaced the nodes' log ${live.log}`);
+  return newest;
 }

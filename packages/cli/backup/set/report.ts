@@ -29,6 +29,7 @@ export async function reportUpdate(directory: string, updated: Updated, { output
     added: plan.add,
     ...(plan.add === 'full' && { reason: plan.reason }),
     ...saved,
+    index: backup.end.index,
     ...(tidied && { deleted: names(tidied.deleted), former: names(tidied.former), erased: names(tidied.erased) }),
   };
   if (plan.add === 'nothing') {
@@ -49,7 +50,7 @@ export async function reportUpdate(directory: string, updated: Updated, { output
     throw new RlogError(`${what}: ${fullFailure.message}`, false, { cause: fullFailure });
   }
   if (tidied?.fault)
-    throw new RlogError(`the backup is up to date, but --keep deletes nothing: ${tidied.fault}`, false);
+    throw new RlogError(`--keep deletes nothing, because a chain cannot be restored: ${tidied.fault}`, false);
 }
 
 function linesOf({ deleted, former, erased }: Tidied): string[] {
@@ -58,6 +59,6 @@ function linesOf({ deleted, former, erased }: Tidied): string[] {
   return [
     ...line('Deleted', deleted),
     ...line('Chains of former logs stay until you delete them', former),
-    ...line('Chains from before an erasure may still hold erased entries', erased),
+    ...line('These chains may still hold erased entries, so delete them or use --keep with --expire-erased', erased),
   ];
 }

@@ -5,10 +5,9 @@
 import { realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { RlogError } from '#client/errors';
-import { systemErrorCode } from '#process/system-error';
 import { logIdOf } from '#protocol/identity';
 import type { BackupFile } from '#storage/backup/file';
-import { type Chain, fileNameOf, listSet, newChainName } from '#storage/backup/set/files';
+import { type Chain, fileNameOf, listSet, newChainName, patternOf } from '#storage/backup/set/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { StoreLock } from '#storage/disk/io/lock/lock';
 import { giveToFolderOwner } from '#storage/folder-owner';
@@ -19,7 +18,7 @@ import { ChainEnded } from '../chain-end';
 import { confirmedOrStale, holdersOfLog } from '../freshness';
 import { committedHeader, headerAt } from '../remote';
 import { afterErasure, takeAcrossFailovers } from '../take';
-import { WORK, withLockedSet } from './folder';
+import { isDiskFull, WORK, withLockedSet } from './folder';
 import { type Keep, type Tidied, tidy } from './keep';
 import { type LiveLog, lostRecords, type Plan, planOf } from './plan';
 
@@ -60,23 +59,35 @@ interface Run {
 }
 
 /** @throws RlogError, or a file, backup, storage or system error */
-export function updateSet(wanted: Wanted, context: Context): Promise<Updated> {
+export async function updateSet(wanted: Wanted, context: Context): Promise<Updated> {
   const { directory, keep } = wanted;
-  return withLockedSet(directory, context, async (lock) => {
-    const { chains } = await listSet(nodeFileSystem, directory);
-    return afterErasure(async () => {
-      const live = await liveLogOf(wanted.allowStale, context);
-      const plan = await planOf(chains, live, wanted.wantsFull);
-      const tidyUp = () => tidy(chains, { live: live.header, keep, lock, host: context.host });
-      const added = await carryOut(plan, { wanted, chains, live, lock, context }).catch(async (error: unknown) => {
-        // The disk would otherwise stay full, although chains have become due for deletion.
-        if (keep !== null && isDiskFull(error)) await tidyUp();
-        throw error;
-      });
-      const tidied = keep !== null || added.plan.add === 'full' ? await tidyUp() : null;
-      return { ...added, isStale: live.isStale, tidied };
-    }, context);
-  });
+  const update = async (lock: StoreLock): Promise<Updated> => {
+    const { chains, live, plan } = await survey(wanted, context);
+    const added = await carryOut(plan, { wanted, chains, live, lock, context });
+    const isTidyDue = keep !== null || added.plan.add === 'full';
+    const tidied = isTidyDue ? await tidy(directory, live.header, keep, context.host) : null;
+    return { ...added, isStale: live.isStale, tidied };
+  };
+  try {
+    return await withLockedSet(directory, context, (lock) => afterErasure(() => update(lock), context));
+  } catch (cause) {
+    if (keep === null || !isDiskFull(cause)) throw cause;
+    // The disk would otherwise stay full, although chains have become due for deletion.
+    const { live } = await survey(wanted, context);
+    const { deleted, fault } = await tidy(directory, live.header, keep, context.host);
+    const outcome =
+      deleted.length > 0
+        ? `--keep has now deleted ${deleted.map(patternOf).join(' ')}: run the command again`
+        : `--keep deletes nothing: ${fault ?? 'no chain is due'}`;
+    throw new RlogError(`the disk of ${directory} is full, so nothing was written. ${outcome}`, false, { cause });
+  }
+}
+
+/** Lists the set and asks the nodes. Throws an `RlogError` if the set belongs to another log. */
+async function survey(wanted: Wanted, context: Context): Promise<Pick<Run, 'chains' | 'live'> & { plan: Plan }> {
+  const { chains } = await listSet(nodeFileSystem, wanted.directory);
+  const live = await liveLogOf(wanted.allowStale, context);
+  return { chains, live, plan: await planOf(chains, live, wanted.wantsFull) };
 }
 
 async function liveLogOf(allowStale: boolean, context: Context): Promise<LiveLog> {
@@ -120,8 +131,4 @@ async function addFile(chain: string, earlier: BackupFile | null, run: Run): Pro
     return { ...backup, path: join(directory, fileNameOf(chain, backup)) };
   };
   return writeThenName(join(directory, WORK), take, ({ path }) => ({ path, overwrite: false }));
-}
-
-function isDiskFull(error: unknown): boolean {
-  return [error, Object(error).cause].some((each) => ['ENOSPC', 'EDQUOT'].includes(systemErrorCode(each) ?? ''));
 }

@@ -1,10 +1,11 @@
 /** Checks every record of the chains of a backup set, with the code that a restore reads them by. */
 import { asBackupFault, BackupError, type BackupFile, scanBackup } from '#storage/backup/file';
 import { type Chain, patternOf, readChain } from '#storage/backup/set/files';
+import { mixtureIn } from '#storage/backup/set/history';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { Local } from '../../command-line/command';
 import type { Host } from '../../io/host';
-import { entryCount } from '../../io/output';
+import { entryCount, notify } from '../../io/output';
 
 /** Resolves with the chain's backups if a restore can use them. Rejects with a `BackupError` otherwise. */
 export async function verifyChain(chain: Chain, host: Host): Promise<readonly BackupFile[]> {
@@ -21,14 +22,15 @@ export async function verifyChain(chain: Chain, host: Host): Promise<readonly Ba
 }
 
 /** Verifies each chain, prints a row for it, and resolves with whether all are intact. */
-export async function verifySet(chains: readonly Chain[], { host, output }: Local): Promise<boolean> {
-  let isSound = true;
+export async function verifySet(chains: readonly Chain[], local: Local): Promise<boolean> {
+  const { host, output } = local;
+  const broken: Chain[] = [];
   for (const chain of chains) {
     const pattern = patternOf(chain);
     const named = { file: chain.directory, chain: chain.name };
     const backups = await verifyChain(chain, host).catch(asBackupFault);
     if (backups instanceof BackupError) {
-      isSound = false;
+      broken.push(chain);
       const fault = backups.message;
       await output.row({ ...named, fault }, [pattern, fault], `A chain cannot be restored: ${fault}`);
       continue;
@@ -45,5 +47,13 @@ export async function verifySet(chains: readonly Chain[], { host, output }: Loca
       `${pattern} is intact: ${entryCount(entries)}${from}, in ${files}, until ${madeAt}.`,
     );
   }
-  return isSound;
+  const newest = chains.at(-1) as Chain;
+  if (broken.includes(newest)) notify(local, 'the newest chain is broken: begin a new one with rlog backup DIR --full');
+  else if (broken.length > 0) notify(local, 'the newest chain is intact: move the broken ones out of the folder');
+  const mixture = await mixtureIn(nodeFileSystem, chains);
+  if (mixture !== null) {
+    const fault = `${mixture.message}, so a restore needs --chain`;
+    await output.row({ file: newest.directory, fault }, [newest.directory, fault], fault);
+  }
+  return broken.length === 0 && mixture === null;
 }

@@ -6,7 +6,8 @@
  *     20270110T090807.123Z-58385d0ead8bb698-000000000640-after602-9120.backup
  *
  * A name has the chain's start and log id, which together name the chain. Then come the index of the file's
- * last record, the index that the file continues, and its size.
+ * last record, the index that the file continues, and its size. Retention can expire entries without a record.
+ * An increment that tells only of that has `from` and the first retained seq, in place of `after`.
  *
  * The set has no catalogue, which would have to change, and could disagree with a copy of the folder. The
  * names alone tell whether a chain has a hole and what it weighs, so a run opens only a few files. They sort
@@ -15,14 +16,13 @@
  *
  * A file with any other name is no part of the set. It is neither read nor deleted.
  */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { logIdOf } from '#protocol/identity';
 import type { FileSystem } from '#storage/disk/io/file-system';
 import { BackupError, type BackupFile, checkedChain, isFull, readBackup, readEach } from '../file';
-import type { BackupHeader } from '../format';
 
 const EXTENSION = '.backup';
-const NAME = /^(\d{8}T\d{6}\.\d{3}Z-\w+)-(\d{12,15})-(?:full|after(\d{1,15}))-(\d{1,15})\.backup$/;
+const NAME = /^(\d{8}T\d{6}\.\d{3}Z-\w+)-(\d{12,15})-(?:full|after(\d{1,15})|from(\d{1,15}))-(\d{1,15})\.backup$/;
 const INDEX_DIGITS = 12;
 
 /** A file of a set, as its name describes it. */
@@ -32,6 +32,8 @@ export interface SetFile {
   readonly after: number | null;
   /** The index of the last record. */
   readonly end: number;
+  /** The first retained seq, if the file has no records and only moves that. Otherwise it is 0. */
+  readonly first: number;
   /** The size of the file without its trailer. */
   readonly bytes: number;
 }
@@ -59,20 +61,26 @@ export async function listSet(fileSystem: FileSystem, directory: string): Promis
   const filesOfChain = new Map<string, SetFile[]>();
   const strays: string[] = [];
   for (const name of await fileSystem.list(directory)) {
-    const [, chain, end, after, bytes] = NAME.exec(name) ?? [];
-    if (chain === undefined) {
+    const [, chain, end, after, first, bytes] = NAME.exec(name) ?? [];
+    if (chain === undefined || !(filesOfChain.has(chain) || startOfChain(chain) >= 0)) {
       if (name.endsWith(EXTENSION) && !name.startsWith('.')) strays.push(name);
       continue;
     }
-    const file = { name, after: after === undefined ? null : Number(after), end: Number(end), bytes: Number(bytes) };
+    const continued = first === undefined ? after : end;
+    const numbers = { end: Number(end), first: Number(first ?? 0), bytes: Number(bytes) };
+    const file = { name, after: continued === undefined ? null : Number(continued), ...numbers };
     filesOfChain.getOrInsertComputed(chain, () => []).push(file);
   }
   const chains = [...filesOfChain].map(([name, files]) => {
-    const [start = '', log = ''] = name.split('-');
-    const begunMs = Date.parse(start.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
-    return { directory, name, log, begunMs, files: files.sort((a, b) => a.end - b.end) };
+    files.sort((a, b) => a.end - b.end || a.first - b.first);
+    return { directory, name, log: name.slice(name.indexOf('-') + 1), begunMs: startOfChain(name), files };
   });
   return { chains: chains.sort((a, b) => (a.name < b.name ? -1 : 1)), strays: strays.sort() };
+}
+
+/** Returns the time in a chain's name, or NaN if there is no such date. */
+function startOfChain(name: string): number {
+  return Date.parse(name.replace(/^(....)(..)(..T..)(..)(.*)-.*/, '$1-$2-$3:$4:$5'));
 }
 
 /** Returns the name for a new chain. It sorts after all chains of the set, even if the clock went back. */
@@ -84,7 +92,9 @@ export function newChainName(chains: readonly Chain[], log: string, nowMs: numbe
 /** Returns the name that the backup has as a file of this chain. */
 export function fileNameOf(chain: string, backup: BackupFile): string {
   const end = String(backup.end.index).padStart(INDEX_DIGITS, '0');
-  const start = isFull(backup) ? 'full' : `after${backup.header.after.index}`;
+  const { after, first = 1 } = backup.header;
+  const increment = backup.records === 0 ? `from${first}` : `after${after.index}`;
+  const start = isFull(backup) ? 'full' : increment;
   return `${chain}-${end}-${start}-${backup.framesTo}${EXTENSION}`;
 }
 
@@ -104,21 +114,34 @@ export function lastFileOf({ files }: Chain): SetFile {
  * @throws BackupError if the chain has a hole or no full backup
  */
 export function linkedFilesOf(chain: Chain): readonly SetFile[] {
-  const reachedBy = new Map<number, SetFile>();
-  const isReached = ({ after }: SetFile): boolean => after === null || reachedBy.has(after);
-  for (const file of chain.files) if (!reachedBy.has(file.end) && isReached(file)) reachedBy.set(file.end, file);
-  const last = reachedBy.get(lastFileOf(chain).end);
-  if (last === undefined) throw holeIn(chain, [...reachedBy.keys()].at(-1));
-  const linked = [last];
-  for (let file = last; file.after !== null; linked.push(file)) file = reachedBy.get(file.after) as SetFile;
+  const lastAt = new Map<number, SetFile>();
+  const previousOf = new Map<SetFile, SetFile | null>();
+  for (const file of chain.files) {
+    const previous = file.after === null ? null : lastAt.get(file.after);
+    const isRepeat = lastAt.has(file.end) && file.first === 0;
+    if (previous === undefined || isRepeat) continue;
+    previousOf.set(file, previous);
+    lastAt.set(file.end, file);
+  }
+  const last = lastAt.get(lastFileOf(chain).end);
+  if (last === undefined) throw holeIn(chain, [...previousOf.keys()].at(-1));
+  const linked: SetFile[] = [];
+  for (let file: SetFile | null = last; file !== null; file = previousOf.get(file) ?? null) linked.push(file);
   return linked.reverse();
 }
 
-/** @param reached the last index that the chain reaches from its full backup, or undefined without one */
-function holeIn(chain: Chain, reached: number | undefined): BackupError {
+/** @param reached the last file that the chain reaches from its full backup, or undefined without one */
+function holeIn(chain: Chain, reached: SetFile | undefined): BackupError {
   if (reached === undefined) return new BackupError(patternOf(chain), 'has no full backup');
-  const next = chain.files.find(({ end }) => end > reached) as SetFile;
-  return new BackupError(patternOf(chain), `has a hole: no file leads from record ${reached} to ${next.name}`);
+  const next = chain.files.find(({ end }) => end > reached.end) as SetFile;
+  return new BackupError(patternOf(chain), `has a hole between ${reached.name} and ${next.name}`);
+}
+
+/** Returns the only chain that `text` names: by its name or the start of that, its pattern, or a file. */
+export function chainNamed(chains: readonly Chain[], text: string): Chain | null {
+  const start = basename(text).replace(/\*.*/, '');
+  const [chain = null, other] = chains.filter(({ name }) => name.startsWith(start) || start.startsWith(`${name}-`));
+  return other === undefined && start !== '' ? chain : null;
 }
 
 /** Reads the header and the trailer of one file of a chain. Rejects like `readBackup`. */
@@ -134,11 +157,4 @@ export async function readSetFile(fileSystem: FileSystem, chain: Chain, { name }
  */
 export async function readChain(fileSystem: FileSystem, chain: Chain): Promise<readonly BackupFile[]> {
   return checkedChain(await readEach(linkedFilesOf(chain), (file) => readSetFile(fileSystem, chain, file)));
-}
-
-/** Whether the `later` backup records an erasure that the chain of the `earlier` one was made without. */
-export function lacksErasureOf(earlier: BackupHeader, later: BackupHeader): boolean {
-  const { erasure } = later;
-  if (logIdOf(earlier.log) !== logIdOf(later.log)) return erasure !== undefined || later.erasedInRestore === true;
-  return erasure !== undefined && (erasure.index !== earlier.erasure?.index || erasure.seq !== earlier.erasure.seq);
 }

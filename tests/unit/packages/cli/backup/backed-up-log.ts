@@ -128,6 +128,11 @@ export class BackedUpLog {
     await store.dropUpTo(store.opened.indexOf(first - 1), true);
   }
 
+  /** Lets the entries before `first` expire, as retention does without a record. */
+  expire(first: number): void {
+    this.node = new FakeBackups(this.node.store, 'master', first);
+  }
+
   async erase(seq: number): Promise<void> {
     await this.control({ control: 'erase', upTo: this.lastSeq, seqs: [[seq, seq]] });
     await this.node.store.erase();

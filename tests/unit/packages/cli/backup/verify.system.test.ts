@@ -49,6 +49,7 @@ test('several chains pass, also with two increments of one backup and with an em
   await log().run('backup', empty, '--since', second);
   const { file: full } = await log().backUp('--full');
   expect(await log().run('verify', empty, full, second, ...files)).toMatchObject({ code: 0 });
+  expect((await log().restore(full, ...files)).error).toContain('begins another chain');
   expect(await log().run('verify', empty, files[0])).toMatchObject({ code: 1 });
 });
 
@@ -97,7 +98,7 @@ describe('a set', () => {
   });
 
   describe.each([
-    ['a hole', () => rm(files[2]), /has a hole: no file leads from record 54 to/],
+    ['a hole', () => rm(files[2]), /has a hole between .*-after53-.* and .*-after55-/],
     ['no full backup', () => rm(files[0]), /has no full backup/],
     ['one increment alone', () => Promise.all(files.slice(0, 3).map((file) => rm(file))), /has no full backup/],
     ['a damaged record', () => damage(files[0]), /is damaged at byte/],
@@ -110,13 +111,15 @@ describe('a set', () => {
       await copyFile(files[0], files[0].replace('2027', '2026'));
       await spoil();
       expect(await log().run('verify', log().set)).toMatchObject({ code: 1, out: expect.stringMatching(cause) });
-      expect((await log().restore(log().set)).error).toMatch(cause);
+      expect((await log().run('verify', log().set)).complaints).toContain('--full');
+      expect((await log().restore(log().set)).error).toMatch(new RegExp(`${cause.source}.*To restore less`));
     });
 
     test('fails the check, but is restored from a later chain', async () => {
       await log().backUp('--full');
       await spoil();
-      expect(await log().run('verify', log().set)).toMatchObject({ code: 1 });
+      const complaints = expect.stringContaining('the newest chain is intact');
+      expect(await log().run('verify', log().set)).toMatchObject({ code: 1, complaints });
       expect((await log().restore(log().set)).messages).toEqual(texts(1, 53));
       expect((await log().restore(log().set, '--until', '51')).messages).toEqual(texts(1, 51));
     });

@@ -58,9 +58,9 @@ test.each([
   expect([out, complaints]).toEqual([expect.stringContaining('\t55\t'), expect.stringContaining('deletes nothing')]);
 });
 
-test('the chains of a former log are named and stay', async () => {
+test.each([[[]], [['--same-log']]])('the chains from before a restore with %j are named and stay', async (options) => {
   await addChain('--full');
-  await log().replaceWithRestored(log().set, '--until', '9');
+  await log().replaceWithRestored(log().set, '--until', '9', ...options);
   await addChain();
   await addChain('--full');
   pass(31 * DAY);
@@ -80,6 +80,16 @@ test('the chains from before an erasure are named, and go only with --expire-era
   expect(await remaining()).toEqual([0]);
   expect(await log().backUp(...KEEP, '--expire-erased')).toMatchObject({ deleted: erased, erased: [] });
 });
+
+test.each([[[]], [['--same-log']]])(
+  'a chain is still named for its erased entries after a restore with %j',
+  async (options) => {
+    await log().erase(1);
+    await log().backUp();
+    await log().replaceWithRestored(log().set, '--until', '9', ...options);
+    expect(await log().backUp()).toMatchObject({ reason: 'restore', erased: [chains[0].name] });
+  },
+);
 
 describe('one wrong clock deletes nothing early', () => {
   test("if the command's clock jumps ahead", async () => {
@@ -135,6 +145,17 @@ describe('with a chain that is due', () => {
     spy.mockRestore();
     expect(await log().run('verify', log().set)).toMatchObject({ code: 0 });
     expect(await log().backUp(...KEEP)).toMatchObject({ deleted: [chains[0].name] });
+  });
+
+  test('a disk without room for the lock loses the remains of a killed run, and the chain', async () => {
+    await promises.writeFile(`${log().set}rlog-backup.0a1b2c3d.part`, 'left');
+    const failure = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC', syscall: 'write' });
+    const file = await promises.open(__filename);
+    jest.spyOn(Object.getPrototypeOf(file), 'write').mockRejectedValue(failure);
+    await file.close();
+    const { code, complaints } = await log().run('backup', log().set, ...KEEP);
+    expect([code, complaints]).toEqual([1, expect.stringContaining(`has now deleted ${log().set}${chains[0].name}`)]);
+    expect(await log().names()).toHaveLength(3);
   });
 
   test.each([

@@ -82,10 +82,13 @@ describe('the restore asks for the files', () => {
     const { chain } = await log().backUp();
     await log().erase(30);
     await log().trim(25);
-    await log().backUp();
+    const later = await log().backUp();
     expect(await until(10)).toEqual(refusal('lacks the erasure'));
     expect((await until(31)).messages).toEqual([...texts(25, 29), '', 'text 31']);
-    expect((await until(10, '--chain', chain)).messages).toEqual(texts(1, 10));
+    const named = await until(10, '--chain', chain);
+    expect(named).toMatchObject({ result: { lacksErasureOf: later.chain }, messages: texts(1, 10) });
+    const whole = await log().run('restore', log().set, '--chain', chain, '--data', join(log().folder, 'new'));
+    expect(whole.complaints).toContain('records an erasure');
   });
 
   test.each(['while it ran', 'in its restore'])('if the restored log has erased entries %s', async (when) => {
@@ -108,6 +111,14 @@ describe('the restore asks for the files', () => {
     for (const moment of [52, time, 58]) expect(await until(moment)).toEqual(refusal('no chain holds'));
   });
 
+  test('if a chain from before a force cannot be read, because it may be of another history', async () => {
+    const { file } = await log().backUp();
+    await log().replaceWithRestored(log().set, '--until', '9', '--same-log');
+    await log().grow(20);
+    await damage(file, 0.001);
+    expect(await until(20)).toEqual(refusal('header is damaged'));
+  });
+
   test('if a later chain cannot be read, because it may record an erasure', async () => {
     await log().backUp();
     await log().trim(25);
@@ -124,9 +135,27 @@ test('a hole in the chosen chain is an error, even after the moment', async () =
   expect((await until(10)).error).toContain('has a hole');
 });
 
-test('--chain names a chain of a set', async () => {
-  const { file } = await log().backUp();
-  expect((await log().restore(log().set, '--chain', 'x')).error).toContain('has no chain x');
+test('a restore warns of a purge in a later log, and of a restore after its time', async () => {
+  const early = now();
+  const { chain, file } = await log().grow(5);
+  const late = now();
+  pass();
+  await log().replaceWithRestored(log().set, '--until', '52');
+  await log().trim(15, { purge: 15 });
+  await log().grow(1);
+  expect((await until(10)).result).toMatchObject({ chain, undonePurge: 15 });
+  await rm(file);
+  expect((await until(late)).result).toMatchObject({ last: 52, laterRestore: expect.any(String) });
+  expect((await until(early)).result).not.toHaveProperty('laterRestore');
+});
+
+test('--chain names a chain of a set, also as the other commands print it', async () => {
+  const { file, chain } = await log().backUp();
+  await log().backUp('--full');
+  for (const name of [chain, chain.slice(0, 20), `${log().set}${chain}-*`, file])
+    expect((await log().restore(log().set, '--chain', name)).result).toMatchObject({ chain });
+  for (const name of ['x', '2027', '*'])
+    expect((await log().restore(log().set, '--chain', name)).error).toContain('names no single chain');
   expect(await log().run('restore', file, '--chain', 'x', '--data', log().folder)).toMatchObject({ code: 2 });
 });
 
@@ -171,7 +200,9 @@ describe('the dropped entries', () => {
     await log().backUp('--full');
     await log().append(1, () => inStream('d'));
     const { file } = await log().backUp('--full');
-    expect((await until(10)).result.dropped).toEqual({ entries: 47, streams: 4, notices: 2 });
+    const { chain, dropped } = (await until(10)).result;
+    expect(dropped).toEqual({ entries: 47, streams: 4, notices: 2 });
+    expect((await until(10, '--chain', chain)).result.dropped).toEqual(dropped);
     await damage(file);
     expect((await until(10)).result.dropped).toMatchObject({ entries: 47, atLeast: true });
   });

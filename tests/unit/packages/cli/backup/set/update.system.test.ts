@@ -39,6 +39,40 @@ test('the output says why a chain begins, and that nothing is new', async () => 
   expect((await log().run('backup', log().set)).out).toContain('nothing new');
 });
 
+test('entries that expire on an idle log stay out of a restore, unless its point is earlier', async () => {
+  await log().backUp();
+  const before = pass();
+  for (const first of [9, 20]) {
+    pass();
+    log().expire(first);
+    expect(await log().backUp()).toMatchObject({ added: 'increment', seq: 50 });
+    expect(await log().backUp()).toMatchObject({ added: 'nothing' });
+    expect((await log().restore(log().set)).messages).toEqual(texts(first, 50));
+  }
+  const files = (await log().names()).map((name) => join(log().set, name));
+  expect((await log().restore(...files)).messages).toEqual(texts(20, 50));
+  log().expire(30);
+  await log().grow(2);
+  expect((await log().restore(log().set, '--until', before)).messages).toEqual(texts(1, 50));
+  expect((await log().restore(log().set, '--until', '51')).messages).toEqual(texts(20, 51));
+  expect((await log().restore(log().set)).messages).toEqual(texts(30, 52));
+});
+
+test("another set's files in the folder stop no backup, and a restore asks which log is meant", async () => {
+  const { chain } = await log().backUp();
+  const { node } = log();
+  const other = join(log().folder, 'other/');
+  await log().replaceWithOther();
+  await log().run('backup', other);
+  await cp(other, log().set, { recursive: true });
+  log().node = node;
+  await log().append(1);
+  expect(await log().backUp('--keep', '1s')).toMatchObject({ added: 'increment', chain, deleted: [] });
+  expect((await log().restore(log().set)).error).toMatch(/unrelated logs.*--chain/);
+  expect(await log().run('verify', log().set)).toMatchObject({ code: 1, out: expect.stringContaining('unrelated') });
+  expect((await log().restore(log().set, '--chain', chain)).messages).toEqual(texts(1, 51));
+});
+
 describe('a new chain begins', () => {
   let first = { file: '' };
   beforeEach(async () => {
@@ -70,6 +104,18 @@ describe('a new chain begins', () => {
         await log().append(60);
       },
       texts(1, 70),
+    ],
+    [
+      'restore',
+      'a restore of the same log from another backup, which has blanks',
+      async () => {
+        const file = join(log().folder, 'file');
+        await log().append(2);
+        await log().erase(1);
+        await log().run('backup', file);
+        await log().replaceWithRestored(file, '--until', '53', '--same-log');
+      },
+      ['', ...texts(2, 54)],
     ],
     ['size', 'increments that outweigh the full backup', () => log().grow(60), texts(1, 113)],
     ['damage', 'the loss of the full backup', () => rm(first.file), texts(1, 53)],
@@ -133,7 +179,7 @@ describe('a folder is refused', () => {
 
   test('for another log of the same name', async () => {
     await log().replaceWithOther();
-    await expectRefusal(/another log, 0{15}1, from which .* was not restored/);
+    await expectRefusal(/another log, 0{15}1\. The nodes do not report/);
   });
 
   test.each([[[]], [['--same-log']]])('for a copy under another name, with %j', async (options) => {
@@ -176,11 +222,12 @@ describe('a folder is refused', () => {
 test('foreign files stay and are not read, and the remains of a killed run go', async () => {
   await mkdir(join(log().set, 'lost+found'), { recursive: true });
   const foreign = ['.DS_Store', 'lock', 'mine.backup', 'mine.backup.0a1b2c3d.part'];
+  foreign.push('20271399T000000.000Z-a-000000000001-full-1.backup');
   for (const name of [...foreign, 'rlog-backup.0a1b2c3d.part']) await writeFile(join(log().set, name), 'mine');
   const { file } = await log().backUp('--keep', '1s');
   expect(await log().names()).toEqual([...foreign, 'lost+found', basename(file)].sort());
   const { code, complaints } = await log().run('verify', log().set);
-  expect([code, complaints]).toEqual([0, expect.stringMatching(/not part of a backup set.*: mine.backup\n$/)]);
+  expect([code, complaints]).toEqual([0, expect.stringMatching(/not part of a backup set.*: 2027.*, mine.backup\n$/)]);
   expect((await log().restore(log().set)).messages).toEqual(texts(1, 50));
 });
 
