@@ -162,9 +162,12 @@ step('a restore drops the bad entries, and keeps numbers, positions and erasures
 
   // The operator deletes the line of a good entry. The notice stays among the bad ones, by mistake.
   const EDIT = 'grep -v after-bad bad.ndjson > edited && mv edited bad.ndjson && grep -q forgotten bad.ndjson';
-  const [outdated, shell] = ['outdated', 'second'].map((name) => shellIn(name, deployed));
+  const [outdated, unerased, shell] = ['outdated', 'unerased', 'second'].map((name) => shellIn(name, deployed));
   await outdated.run(FIND, EDIT, SAVE);
   await append('r4', 'beta.eve', 'reminder');
+  await append('late', 'beta.late', 'email');
+  await unerased.run(FIND, EDIT, SAVE);
+  await admin.erase({ stream: 'beta.late', notice: false });
   const doubtful = (await shell.run(FIND, EDIT, SAVE, REVIEW)).trimEnd().split('\n');
   expect(doubtful.map((line) => JSON.parse(line))).toMatchObject([
     { id: 'in-unit' },
@@ -173,7 +176,8 @@ step('a restore drops the bad entries, and keeps numbers, positions and erasures
   ]);
 
   await Promise.all(cluster.nodes.map((node) => node.stop()));
-  expect(await outdated.attempt(CHECK)).toMatchObject({ code: 1, out: 'false\n' });
+  for (const early of [outdated, unerased])
+    expect(await early.attempt(CHECK)).toMatchObject({ code: 1, out: 'false\n' });
   await shell.run(CHECK);
   for (const { id } of cluster.nodes) renameSync(cluster.dataDirOf(id), cluster.dataDirOf(`${id}.old`));
   renameSync(join(shell.cwd, 'restored'), cluster.dataDirOf('master'));
