@@ -30,10 +30,10 @@ test('the README has no other figure than these and the number of callers', () =
   expect(HEADLINES.replaceAll('64 callers', '').match(/\d+(?:[.,]\d+)*/g)).toHaveLength(SOURCES.length);
 });
 
-test('every table of the performance and benchmark pages comes from one commit, except that of the erasure', () => {
-  const withoutErasure = (path) => pageAt(path).replace(/<!-- erase:.*<!-- \/erase -->/s, '');
+test('every table of the performance and benchmark pages comes from one commit, except those of the erasure and the set', () => {
+  const withoutLater = (path) => pageAt(path).replace(/<!-- (erase|backup-set):.*<!-- \/\1 -->/gs, '');
   const commits = ['docs/performance.md', 'bench/README.md'].flatMap((path) =>
-    withoutErasure(path).match(/\bCommit [^,]+/g),
+    withoutLater(path).match(/\bCommit [^,]+/g),
   );
   expect([...new Set(commits)]).toEqual([expect.stringMatching(/^Commit [0-9a-f]{8}$/)]);
 });

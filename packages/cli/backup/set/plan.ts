@@ -1,6 +1,6 @@
 /**
  * Decides what a run of `rlog backup DIR` adds to a set: nothing, an increment, or the full backup of a new
- * chain. It opens only the first and the last file of the newest chain.
+ * chain. It opens only the first and the last file of the newest chain, and one file of each other log.
  */
 import { RlogError } from '#client/errors';
 import { extendsLog, logIdOf } from '#protocol/identity';
