@@ -23,7 +23,9 @@ export interface LaterBackups {
   readonly backups: readonly BackupFile[];
   /** False if the set has further records, in another history or in a damaged chain. */
   readonly isComplete: boolean;
-  /** The highest seq below which a later chain of any history has purged the entries, or 1 without a purge. */
+  /**
+   * The highest seq below which a later chain of any history has purged the entries, or 1 without a purge.
+   */
   readonly purge: number;
 }
 

@@ -58,8 +58,8 @@ export interface BackupPosition {
 }
 
 /**
- * The header repeats what the log's epoch records say about its restore, so that a backup set (set/files.ts) can
- * relate two logs without reading their records. Nodes of 0.10.0 leave those fields out.
+ * The header repeats what the log's epoch records say about its restore, so that a backup set (set/files.ts)
+ * can relate two logs without reading their records. Nodes of 0.10.0 leave those fields out.
  */
 export interface BackupHeader extends Pick<EpochControl, 'restoredAt' | 'formerLogs' | 'erasedInRestore'> {
   readonly log: Identity;
@@ -89,7 +89,10 @@ export interface BackupHeader extends Pick<EpochControl, 'restoredAt' | 'formerL
    * none. An earlier backup of this log that ends before that record may still have the erased entries.
    */
   readonly erasure?: Pick<BackupPosition, 'index' | 'seq'>;
-  /** The seq below which the trims up to `last` purge the entries. It is absent without a purge, and in 0.10.0. */
+  /**
+   * The seq below which the trims up to `last` purge the entries. It is absent without a purge, and in
+   * 0.10.0.
+   */
   readonly purge?: number;
   /** The position at which the backup ends. That is the node's commit index, or `after` if that is higher. */
   readonly last: Pick<BackupPosition, 'index' | 'seq' | 'epoch'>;

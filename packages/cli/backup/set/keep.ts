@@ -2,8 +2,8 @@
  * Deletes the chains of a set that `--keep` no longer needs, and finds those that it leaves to the operator.
  *
  * A chain gives the log at every moment from its full backup on. So once a later chain of the same history is
- * as old as `--keep`, the earlier ones serve no moment within that time. They are deleted only after the later
- * chain has been read whole. No command writes to such chains, so deleting them needs no lock.
+ * as old as `--keep`, the earlier ones serve no moment within that time. They are deleted only after the
+ * later chain has been read whole. No command writes to such chains, so deleting them needs no lock.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';

@@ -11,7 +11,9 @@ import { areRelated, newestHeadersOf } from '#storage/backup/set/history';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { type ChainEnded, chainEndOf } from '../chain-end';
 
-/** The reason why a chain begins. With `damage`, the newest chain has a hole, or one of its ends is damaged. */
+/**
+ * The reason why a chain begins. With `damage`, the newest chain has a hole, or one of its ends is damaged.
+ */
 export type Reason = ChainEnded['reason'] | 'first' | 'damage' | 'size' | 'asked';
 
 export type Plan = Continuing | Beginning;

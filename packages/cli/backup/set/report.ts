@@ -18,7 +18,9 @@ const REASONS: Readonly<Record<Reason, string>> = {
   asked: '--full asks for it',
 };
 
-/** @throws RlogError after the report, if a full backup that was due has failed, or `--keep` has met damage */
+/**
+ * @throws RlogError after the report, if a full backup that was due has failed, or `--keep` has met damage
+ */
 export async function reportUpdate(directory: string, updated: Updated, { output }: Local): Promise<void> {
   const { plan, chain, backup, isStale, tidied, fullFailure } = updated;
   const { saved, cells, sentence } = savedOf(backup, isStale);

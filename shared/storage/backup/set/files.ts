@@ -6,8 +6,8 @@
  *     20270110T090807.123Z-58385d0ead8bb698-000000000640-after602-9120.backup
  *
  * A name has the chain's start and log id, which together name the chain. Then come the index of the file's
- * last record, the index that the file continues, and its size. Retention can expire entries without a record.
- * An increment that tells only of that has `from` and the first retained seq, in place of `after`.
+ * last record, the index that the file continues, and its size. Retention can expire entries without a
+ * record. An increment that tells only of that has `from` and the first retained seq, in place of `after`.
  *
  * The set has no catalogue, which would have to change, and could disagree with a copy of the folder. The
  * names alone tell whether a chain has a hole and what it weighs, so a run opens only a few files. They sort

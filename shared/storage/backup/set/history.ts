@@ -88,8 +88,8 @@ export function areRelated(a: BackupHeader, b: BackupHeader): boolean {
 }
 
 /**
- * Returns a fault if the set has logs that no restore connects, as after files were copied into it. Its newest
- * chain may then be of the wrong log. Returns null otherwise.
+ * Returns a fault if the set has logs that no restore connects, as after files were copied into it. Its
+ * newest chain may then be of the wrong log. Returns null otherwise.
  */
 export async function mixtureIn(fileSystem: FileSystem, chains: readonly Chain[]): Promise<BackupError | null> {
   const [newest, ...others] = (await newestHeadersOf(fileSystem, chains)).values();

@@ -1,4 +1,6 @@
-/** A log behind the real HTTP adapter of a master, with a backup set, and a clock that only the test moves. */
+/**
+ * A log behind the real HTTP adapter of a master, with a backup set, and a clock that only the test moves.
+ */
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
