@@ -2,6 +2,8 @@
 import { existsSync } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { join, sep } from 'node:path';
+import type { Context, Local } from '#cli/command-line/command';
+import { notify, notifyOfWait } from '#cli/io/output';
 import { RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 import { systemErrorCode } from '#process/system-error';
@@ -10,8 +12,6 @@ import { MANIFEST } from '#storage/disk/format/files';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { type StoreLock, takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
-import type { Context, Local } from '../../command-line/command';
-import { notify, notifyOfWait } from '../../io/output';
 
 /** The beginning of the names of the lock and of an unfinished file. */
 export const WORK = 'rlog-backup';

@@ -6,6 +6,7 @@
  * later chain has been read whole. No command writes to such chains, so deleting them needs no lock.
  */
 import { join } from 'node:path';
+import type { Host } from '#cli/io/host';
 import { nullIfMissing } from '#process/system-error';
 import { logIdOf } from '#protocol/identity';
 import { asBackupFault, BackupError } from '#storage/backup/file';
@@ -20,7 +21,6 @@ import {
   type Unreadable,
 } from '#storage/backup/set/history';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
-import type { Host } from '../../io/host';
 import { verifyChain } from './verify';
 
 export interface Keep {

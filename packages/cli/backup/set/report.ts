@@ -1,8 +1,9 @@
 /** Prints what a run of `rlog backup DIR` has added to a set, deleted from it, and left to the operator. */
+
+import type { Local } from '#cli/command-line/command';
+import { inOneLine } from '#cli/io/output';
 import { RlogError } from '#client/errors';
 import { type Chain, patternOf } from '#storage/backup/set/files';
-import type { Local } from '../../command-line/command';
-import { inOneLine } from '../../io/output';
 import { savedOf } from '../saved';
 import type { Tidied } from './keep';
 import type { Reason } from './plan';

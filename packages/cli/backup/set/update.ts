@@ -4,6 +4,9 @@
  */
 import { realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { Context } from '#cli/command-line/command';
+import { fileFailure } from '#cli/io/explained';
+import { type Unfinished, writeThenName } from '#cli/io/new-file';
 import { RlogError } from '#client/errors';
 import { logIdOf } from '#protocol/identity';
 import type { BackupFile } from '#storage/backup/file';
@@ -11,9 +14,6 @@ import { type Chain, fileNameOf, listSet, newChainName, patternOf } from '#stora
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { StoreLock } from '#storage/disk/io/lock/lock';
 import { giveToFolderOwner } from '#storage/folder-owner';
-import type { Context } from '../../command-line/command';
-import { fileFailure } from '../../io/explained';
-import { type Unfinished, writeThenName } from '../../io/new-file';
 import { ChainEnded } from '../chain-end';
 import { confirmedOrStale, holdersOfLog } from '../freshness';
 import { committedHeader, headerAt } from '../remote';

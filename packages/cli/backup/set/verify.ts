@@ -1,11 +1,12 @@
 /** Checks every record of the chains of a backup set, with the code that a restore reads them by. */
+
+import type { Local } from '#cli/command-line/command';
+import type { Host } from '#cli/io/host';
+import { entryCount, notify } from '#cli/io/output';
 import { asBackupFault, BackupError, type BackupFile, scanBackup } from '#storage/backup/file';
 import { type Chain, patternOf, readChain } from '#storage/backup/set/files';
 import { mixtureIn } from '#storage/backup/set/history';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
-import type { Local } from '../../command-line/command';
-import type { Host } from '../../io/host';
-import { entryCount, notify } from '../../io/output';
 
 /** Resolves with the chain's backups if a restore can use them. Rejects with a `BackupError` otherwise. */
 export async function verifyChain(chain: Chain, host: Host): Promise<readonly BackupFile[]> {
