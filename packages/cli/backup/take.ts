@@ -14,7 +14,7 @@
 import { realpath } from 'node:fs/promises';
 import { copyOf, isRefusal, RefusedError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
-import { BackupError, type BackupFile, checkFollows, readBackup, scanBackup } from '#storage/backup/file';
+import { BackupError, type BackupFile, checkFollows, readBackup, scanFrames } from '#storage/backup/file';
 import { type BackupHeader, sinceText } from '#storage/backup/format';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { SeenNode } from '../cluster/nodes';
@@ -250,7 +250,7 @@ async function verified(path: string, url: string, { earlier, context }: Task): 
     )
       throw new ChainEnded('restore', `the log was restored after ${earlier.path} was made`);
     if (earlier !== null) checkFollows(backup, earlier);
-    await scanBackup(nodeFileSystem, backup, undefined, async (offset) =>
+    await scanFrames(nodeFileSystem, backup, async (offset) =>
       context.host.progress(`${sizeOf(offset)} of ${sizeOf(backup.framesTo)} verified`),
     );
     return backup;

@@ -138,9 +138,8 @@ export function checkFollows(backup: BackupFile, before: BackupFile): void {
 }
 
 /**
- * Verifies the backup's snapshot and all its records, and passes each record to `visit` in order. The frame
- * and the record's bytes are reused, so `visit` must copy what it keeps. `onChunk` is awaited after each
- * chunk, with the offset in the file. Rejects like `readBackup`, or with the error that a callback throws.
+ * Verifies a backup like `scanFrames`, and also decodes each record and checks its place, as a restore must.
+ * The frame and the record's bytes are reused, so `visit` must copy what it keeps.
  */
 export function scanBackup(
   fileSystem: FileSystem,
@@ -148,19 +147,37 @@ export function scanBackup(
   visit: (frame: Frame, record: LogRecord) => void = () => undefined,
   onChunk: (offset: number) => Promise<void> = async () => undefined,
 ): Promise<void> {
+  let { seq, epoch } = backup.header.after;
+  return scanFrames(fileSystem, backup, onChunk, (frame) => {
+    const record = decodeRecord(frame.index, frame.bytes);
+    if (record.control === null) seq += 1;
+    if (record.seq !== seq || record.epoch < epoch)
+      throw new RecordError(frame.index, 'its seq or epoch does not follow the previous record');
+    epoch = record.epoch;
+    visit(frame, record);
+  });
+}
+
+/**
+ * Verifies the checksums of the backup's snapshot and of all its frames, and passes each frame to `visit` in
+ * order. That suffices for a download, whose node has decoded the records already. `onChunk` is awaited after
+ * each chunk, with the offset in the file. Rejects like `readBackup`, or with the error of a callback.
+ */
+export function scanFrames(
+  fileSystem: FileSystem,
+  backup: BackupFile,
+  onChunk: (offset: number) => Promise<void>,
+  visit: (frame: Frame) => void = () => undefined,
+): Promise<void> {
   const { path, header, framesFrom, framesTo, records, entries, end } = backup;
   return withFile(fileSystem, path, async (file) => {
     await checkBase(file, backup);
     // `running` is the log's running checksum, which each record continues from the record before it.
     const from = { offset: framesFrom, index: header.after.index, running: header.after.checksum };
-    let { seq, epoch } = header.after;
+    let { seq } = header.after;
     const take = (frame: Frame) => {
-      const record = decodeRecord(frame.index, frame.bytes);
-      if (record.control === null) seq += 1;
-      if (record.seq !== seq || record.epoch < epoch)
-        throw new RecordError(frame.index, 'its seq or epoch does not follow the previous record');
-      epoch = record.epoch;
-      visit(frame, record);
+      if (frame.kind !== FrameKind.control) seq += 1;
+      visit(frame);
       return true;
     };
     const scanned = await scanFile(quickReader(file), from, framesTo, take, onChunk, CHUNK_BYTES);
