@@ -1,5 +1,5 @@
 /** Decides whether a log can still continue a chain of backups, and says why it cannot. */
-import { isRefusal, RlogError } from '#client/errors';
+import { copyOf, isRefusal, RlogError } from '#client/errors';
 import { logIdOf } from '#protocol/identity';
 import type { BackupFile } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
@@ -11,8 +11,15 @@ export class ChainEnded extends RlogError {
   constructor(
     readonly reason: 'restore' | 'erasure' | 'trim',
     what: string,
+    /** The node's refusal that shows the end, if the headers did not. */
+    private readonly refusal?: RlogError,
   ) {
     super(`${what}. Nothing was written; ${TAKE_A_FULL_BACKUP}`, false);
+  }
+
+  /** Returns the error for `--since`. A refusal keeps its problem, whose type a script may test. */
+  forSince(): RlogError {
+    return this.refusal === undefined ? this : copyOf(this.refusal, this.message);
   }
 }
 
@@ -35,9 +42,9 @@ export function chainEndOf({ path, header, end }: BackupFile, live: BackupHeader
  * @param knowsHistory whether the node's word on the history counts. A secondary may differ from its master
  * only in records that it has yet to truncate.
  */
-export function chainEndIn(refusal: RlogError, { path }: BackupFile, knowsHistory: boolean): ChainEnded | null {
+export function chainEndIn(refusal: RlogError, knowsHistory: boolean): ChainEnded | null {
   if (refusal instanceof ChainEnded) return refusal;
-  if (isRefusal(refusal, 'trimmed')) return new ChainEnded('trim', `the log was trimmed beyond the end of ${path}`);
+  if (isRefusal(refusal, 'trimmed')) return new ChainEnded('trim', refusal.message, refusal);
   if (!isRefusal(refusal, 'other-history') || !knowsHistory) return null;
-  return new ChainEnded('restore', `the log was restored, forced or erased after ${path} was made`);
+  return new ChainEnded('restore', refusal.message, refusal);
 }

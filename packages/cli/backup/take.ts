@@ -75,7 +75,10 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
     // The result is null if no master with a quorum answers and `allowStale` is set.
     const required = await confirmedOrStale((retryMs) => committedHeader(context, retryMs), allowStale, context);
     const isStale = required === null;
-    const taken = await takeAcrossFailovers(unfinished, { earlier, required, isStale, bytesPerSecond, context });
+    const task = { earlier, required, isStale, bytesPerSecond, context };
+    const taken = await takeAcrossFailovers(unfinished, task).catch((error: unknown) => {
+      throw error instanceof ChainEnded ? error.forSince() : error;
+    });
     return { ...taken, path, stale: isStale };
   };
   const take: typeof tryToTake = (unfinished) => afterErasure(() => tryToTake(unfinished), context);
@@ -158,7 +161,7 @@ async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFi
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;
       failure = error.withStored(false);
-      const end = earlier && chainEndIn(failure, earlier, isStale || node.health?.role === 'master');
+      const end = earlier && chainEndIn(failure, isStale || node.health?.role === 'master');
       if (isRefusal(failure, 'erasure-pending')) erasing = failure;
       else if (end) ended = end;
       else context.host.printToStderr(`rlog: no backup from ${node.name}: ${failure.message}`);

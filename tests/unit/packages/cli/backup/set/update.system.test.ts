@@ -339,6 +339,14 @@ describe.each([
   });
 });
 
+test('a refused --since keeps the problem of the node', async () => {
+  const { file } = await log().backUp();
+  await log().append(5);
+  await log().trim(54);
+  const { complaints } = await log().run('backup', join(log().folder, 'next'), '--since', file, '--json');
+  expect(JSON.parse(complaints)).toMatchObject({ type: '/problems/trimmed', status: 410 });
+});
+
 test.each([
   [['file', '--keep', '30d'], 'need a folder'],
   [['file', '--full'], 'need a folder'],
