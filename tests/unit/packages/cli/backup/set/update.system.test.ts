@@ -7,6 +7,7 @@ import { refused } from '#master/core/refusals';
 import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
+import { needing } from '#tests/support/requirements';
 import { DAY, pass, texts, useBackedUpLog } from '../backed-up-log';
 
 const RLOG = join(__dirname, '../../../../../../dist/packages/cli/main.js');
@@ -231,7 +232,7 @@ test('foreign files stay and are not read, and the remains of a killed run go', 
   expect((await log().restore(log().set)).messages).toEqual(texts(1, 50));
 });
 
-(process.getuid?.() === 0 ? test : test.skip)('a file that root adds belongs to the user of the folder', async () => {
+needing('root')('a file that root adds belongs to the user of the folder', async () => {
   await mkdir(log().set);
   await chown(log().set, 4711, 4711);
   expect(await stat((await log().backUp()).file)).toMatchObject({ uid: 4711, gid: 4711 });
