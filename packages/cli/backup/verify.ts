@@ -24,7 +24,7 @@ interface Intact {
   readonly first: number;
   /** The seq of the last entry. */
   readonly seq: number;
-  /** It is present for an increment that was checked alone. */
+  /** Only an increment that was checked alone has this field. */
   readonly restorable?: false;
   readonly fault: null;
 }

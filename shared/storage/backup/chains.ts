@@ -20,7 +20,7 @@ export function inChainOrder(backups: readonly BackupFile[]): BackupFile[] {
       a.header.after.index - b.header.after.index ||
       +isFull(b) - +isFull(a) ||
       a.end.index - b.end.index ||
-      // Of two increments without records, the one by which more entries have expired is the later.
+      // Increments without records differ only in `first`, which rises as entries expire.
       (a.header.first ?? 1) - (b.header.first ?? 1),
   );
 }

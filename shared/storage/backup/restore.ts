@@ -78,7 +78,7 @@ export interface Restored {
   readonly last: number;
   /** The number of entries after `last` that were left out because their atomic append is incomplete. */
   readonly omitted: number;
-  /** What the backups have after the restored log. It is present only with `until`. */
+  /** The counts of the entries after the restored log. Only a restore with `until` has them. */
   readonly dropped?: Dropped;
   /** The differences between the restored log and the log as it was at `until`. */
   readonly deviations: Deviations;

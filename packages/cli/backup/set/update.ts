@@ -45,7 +45,7 @@ interface Added {
 
 export interface Updated extends Added {
   readonly isStale: boolean;
-  /** It is null if the run had no reason to look at the earlier chains. */
+  /** The state of the earlier chains, or null if the run had no reason to look at them. */
   readonly tidied: Tidied | null;
 }
 

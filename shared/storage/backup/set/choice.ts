@@ -26,7 +26,7 @@ interface Span extends Ends {
   readonly missing: number;
 }
 
-/** What the later chains of a set say about the restored one. */
+/** The entries and erasures that a set has after the restored chain. */
 export interface Sequel {
   readonly later?: LaterBackups;
   /** The first later chain with an erasure that the restored chain lacks. */
