@@ -13,7 +13,7 @@ import { foremostMaster } from './leader';
 import { deafnessOf, type NodeContext, nodeView } from './node-view';
 
 /** The input of `clusterView`: a simulated world, and the facts that the world itself does not hold. */
-export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct' | 'isUnguarded'> {
+export interface Shown extends Pick<NodeContext, 'faultsOf' | 'shutdowns' | 'canAct' | 'isUnguarded'> {
   readonly world: World;
   readonly nodes: readonly string[];
   readonly answered: readonly AnsweredAppends[];
@@ -30,6 +30,7 @@ export function clusterView(shown: Shown): ClusterView {
     world,
     master,
     voters,
+    shutdowns: shown.shutdowns,
     canAct: shown.canAct,
     isUnguarded: shown.isUnguarded,
     faultsOf: (node) => shown.faultsOf(node),

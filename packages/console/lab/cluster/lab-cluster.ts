@@ -50,6 +50,7 @@ export class LabCluster implements Stage {
   readonly faults: NodeFaults;
   /** All acts that were performed so far, oldest first. */
   readonly acts: TimedAct[] = [];
+  readonly shutdowns = new Map<string, number>();
   failure: string | null = null;
   private readonly cores = new RecordedCores();
   /** Patches the cores' methods if the setup removes a rule. Returns the functions that restore them. */

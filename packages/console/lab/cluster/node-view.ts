@@ -22,6 +22,8 @@ export interface NodeContext {
   readonly voters: readonly Voter[] | undefined;
   /** Returns the node's injected faults, or null if it is not a running secondary with a fault injector. */
   faultsOf(node: string): Faults | null;
+  /** The nodes that the user has stopped, and whose processes have not ended yet. */
+  readonly shutdowns: Pick<ReadonlySet<string>, 'has'>;
   /** Whether the user may act on the nodes. */
   readonly canAct: boolean;
   /**
@@ -57,6 +59,8 @@ export function nodeView(id: string, context: NodeContext): NodeView {
   return {
     id,
     ...byRole,
+    // A paused lab would otherwise show the node as running, and offer no way to start it.
+    state: context.shutdowns.has(id) ? 'stopped' : byRole.state,
     differsAt: context.isUnguarded ? firstDifference(durableRecords, master) : byRole.differsAt,
     injected: injectedFault(id, world, faults),
     emptyEpoch: emptyEpochOf(durableRecords),

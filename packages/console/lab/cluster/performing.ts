@@ -26,6 +26,8 @@ interface ClusterParts {
   readonly appends: Appends;
   readonly traffic: Traffic;
   readonly faults: NodeFaults;
+  /** The nodes that are shutting down, each with the simulated time at which its process will end. */
+  readonly shutdowns: Map<string, number>;
 }
 
 /**
@@ -121,7 +123,9 @@ function stop(node: string, cluster: ClusterParts): void {
   process?.enter(() => {
     if (process instanceof MasterProcess || process instanceof SecondaryProcess) process.dispatch({ type: 'shutdown' });
   });
+  cluster.shutdowns.set(node, cluster.world.now + LEAVE_MS);
   cluster.world.timeline.after(LEAVE_MS, () => {
+    if (cluster.shutdowns.get(node) === cluster.world.now) cluster.shutdowns.delete(node);
     const isSameProcess = process === cluster.world.processes.get(node);
     if (isSameProcess) kill(node, cluster);
   });

@@ -16,6 +16,7 @@ import type { Stage } from './stage';
 export class SeedRun implements Stage {
   readonly canAct = false;
   readonly isUnguarded = false;
+  readonly shutdowns: ReadonlySet<string> = new Set();
   readonly answered: readonly AnsweredAppends[] = [];
   readonly journal: Journal;
   readonly traffic: Traffic;

@@ -206,6 +206,9 @@ export class Session {
     // Without an argument, `follow` cancels the remaining acts of the scene or the recording.
     cluster.follow();
     this.opened.scene = null;
+    // A node that is shutting down cannot be started yet, and would stop right after the act.
+    if (act.do === 'start' || act.do === 'heal')
+      cluster.runUntil(Math.min(Math.max(this.nowMs, ...cluster.shutdowns.values()), TIME_MS_MAX));
     this.furthestMs = this.nowMs;
     cluster.perform(act);
     this.address = { what: 'play', setup: cluster.setup, acts: cluster.acts, atMs: 0 };

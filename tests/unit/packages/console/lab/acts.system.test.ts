@@ -1,0 +1,52 @@
+/** Tests what the user's acts do to a cluster, and what the lab says about them. */
+import type { Act } from '#console/lab/cluster/acts';
+import { clusterView } from '#console/lab/cluster/cluster-view';
+import { entriesFrom } from '#console/lab/cluster/entries';
+import { FIRST_SETUP } from '#console/lab/cluster/setup';
+import { readAddress } from '#console/lab/play/address';
+import { Session } from '#console/lab/play/session';
+
+function runFor(session: Session, ms: number): void {
+  session.seek(session.nowMs + ms);
+  while (session.isSeeking) session.pass(0, () => true);
+}
+
+/** Returns a paused session whose cluster has settled, and has then suffered these acts. */
+function after(acts: readonly Act[], address = ''): Session {
+  const session = new Session(() => undefined);
+  session.open(readAddress(address));
+  runFor(session, 5_000);
+  for (const act of acts) session.perform(act);
+  return session;
+}
+
+/** Returns the messages in each node's lane. */
+function lanes({ stage: { nodes, world } }: Session): string[] {
+  const messagesOf = (node: string) => entriesFrom(world.diskOf(node).durableRecords, 1, 9).map((each) => each.message);
+  return nodes.map((node) => messagesOf(node).join(' '));
+}
+
+const lastSteps = ({ stage }: Session): string => stage.journal.lines.map(({ text }) => text).join('\n');
+const stateOf = ({ stage }: Session, id: string) => clusterView(stage).nodes.find((node) => node.id === id)?.state;
+
+describe('a node that is still shutting down', () => {
+  const stop: Act = { do: 'stop', node: 'secondary-1' };
+
+  test('is shown as stopped, so that the page offers to start it', () => {
+    expect(stateOf(after([stop]), 'secondary-1')).toBe('stopped');
+  });
+
+  test.each<Act>([{ do: 'heal' }, { do: 'start', node: 'secondary-1' }])('runs again after %j', (act) => {
+    const session = after([stop, act]);
+    runFor(session, 5_000);
+    expect(stateOf(session, 'secondary-1')).toBe('Healthy');
+  });
+
+  test('stops in a link of an earlier release, which has recorded the healing during the shutdown', () => {
+    const session = new Session(() => undefined);
+    const acts = [stop, { do: 'heal' } as const].map((act) => ({ atMs: 5_000, act }));
+    session.open({ what: 'play', setup: FIRST_SETUP, acts, atMs: 0 });
+    runFor(session, 10_000);
+    expect(stateOf(session, 'secondary-1')).toBe('stopped');
+  });
+});
