@@ -59,11 +59,7 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
     opener.current?.focus();
     act(() => lab.perform({ do: 'tamper', hop, how }));
   };
-  const send = async () => {
-    const message = `Msg${view.head + 1}`;
-    await lab.perform({ do: 'append', message, id: randomId(), w: 'all', timeoutMs: null, expectedSeq: null });
-    await lab.call('play');
-  };
+  const send = () => lab.call('sendEntry', randomId());
   return (
     <>
       <FlowDiagram

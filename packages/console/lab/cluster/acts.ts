@@ -106,3 +106,12 @@ export interface TimedAct {
   readonly atMs: number;
   readonly act: Act;
 }
+
+/**
+ * Returns the next of the messages Msg1, Msg2 and so on. The log's head could not number them, because it
+ * omits the appends that are not synced yet, and those that were lost.
+ */
+export function nextMessageAfter(acts: readonly TimedAct[]): string {
+  const numbers = acts.map(({ act }) => (act.do === 'append' && /^Msg(\d{1,9})$/.exec(act.message)?.[1]) || 0);
+  return `Msg${Math.max(0, ...numbers.map(Number)) + 1}`;
+}

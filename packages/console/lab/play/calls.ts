@@ -43,6 +43,8 @@ export interface LabCalls {
    * call.
    */
   perform(act: Act): void;
+  /** Appends the next of the messages Msg1, Msg2 and so on, with `w=all` and this id, and starts playing. */
+  sendEntry(id: string): void;
   /**
    * Returns a link, from `#lab` on, to the cluster or run at that time. A scene's link names its current
    * step.

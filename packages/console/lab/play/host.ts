@@ -4,11 +4,12 @@
  * the channel.
  */
 import { z } from 'zod';
-import { actSchema } from '../cluster/acts';
+import { actSchema, nextMessageAfter } from '../cluster/acts';
 import { clusterView } from '../cluster/cluster-view';
 import { entriesFrom } from '../cluster/entries';
 import { foremostMaster } from '../cluster/leader';
 import { SCENES } from '../scenes/all';
+import { append } from '../scenes/parts';
 import { readAddress, writeAddress } from './address';
 import type { Call, FromWorker, LabCalls } from './calls';
 import { PageAppends } from './page-appends';
@@ -110,6 +111,12 @@ export class LabHost {
       if (!parsed.success) throw new Error(`The lab cannot do this: ${z.prettifyError(parsed.error)}`);
       if (parsed.data.do === 'append') this.appends.add(parsed.data, this.call);
       if (!this.session.perform(parsed.data)) throw new Error(READ_ONLY);
+    },
+    sendEntry: (id) => {
+      const cluster = this.session.takeOver();
+      if (cluster === null) throw new Error(READ_ONLY);
+      this.session.perform({ ...append(nextMessageAfter(cluster.acts), 'all'), id });
+      this.session.play();
     },
     link: (atMs) => {
       const { link } = this.session;

@@ -14,6 +14,7 @@
  */
 import type { Act } from '../cluster/acts';
 import type { OutcomeListener } from '../cluster/appends';
+import type { LabCluster } from '../cluster/lab-cluster';
 import type { Stage } from '../cluster/stage';
 import type { ScenePlay } from '../scenes/scene';
 import { type Address, FIRST_ADDRESS, TIME_MS_MAX } from './address';
@@ -197,15 +198,8 @@ export class Session {
    * if the stage is a run of `npm run sim`, on which the user cannot act.
    */
   perform(act: Act): boolean {
-    const { cluster } = this.opened;
+    const cluster = this.takeOver();
     if (cluster === null) return false;
-    // A seek in progress is completed first.
-    if (this.seekTargetMs !== null) this.pass(0, () => true);
-    // All other events of this millisecond run before the act, as they will in a replay.
-    this.stage.runUntil(this.nowMs);
-    // Without an argument, `follow` cancels the remaining acts of the scene or the recording.
-    cluster.follow();
-    this.opened.scene = null;
     // A node that is shutting down cannot be started yet, and would stop right after the act.
     if (act.do === 'start' || act.do === 'heal')
       cluster.runUntil(Math.min(Math.max(this.nowMs, ...cluster.shutdowns.values()), TIME_MS_MAX));
@@ -213,6 +207,23 @@ export class Session {
     cluster.perform(act);
     this.address = { what: 'play', setup: cluster.setup, acts: cluster.acts, atMs: 0 };
     return true;
+  }
+
+  /**
+   * Ends the scene or the recording, and returns the cluster as the user's next act will find it. Returns null
+   * if the stage is a run of `npm run sim`.
+   */
+  takeOver(): LabCluster | null {
+    const { cluster } = this.opened;
+    if (cluster === null) return null;
+    // A seek in progress is completed first.
+    if (this.seekTargetMs !== null) this.pass(0, () => true);
+    // All other events of this millisecond run before the act, as they will in a replay.
+    this.stage.runUntil(this.nowMs);
+    // Without an argument, `follow` cancels the remaining acts of the scene or the recording.
+    cluster.follow();
+    this.opened.scene = null;
+    return cluster;
   }
 
   /**

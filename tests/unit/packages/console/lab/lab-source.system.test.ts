@@ -237,3 +237,18 @@ test('a stream has versions, and a conflict or a bad name is explained', async (
   });
   expect(await append({ id: 'c', stream: 'a b' })).toMatchObject({ detail: expect.stringMatching(/^stream must/) });
 });
+
+test.each([
+  ['', ['Msg1', 'Msg2']],
+  ['?scene=blocking&step=3', ['Msg1', 'Msg2', 'Msg3', 'Msg4']],
+])('in "%s", entries that are sent before the master has synced get names of their own', async (address, messages) => {
+  const joined = new Joined();
+  const { source } = joined;
+  await source.open(address);
+  await source.call('setSlowMotion', false);
+  await joined.until(isWell);
+  await source.perform({ do: 'slow disk', node: 'master', ms: 500 });
+  await Promise.all([source.call('sendEntry', 'a'), source.call('sendEntry', 'b')]);
+  await joined.until(({ head }) => head === messages.length);
+  expect((await source.entries('master', 1, 9)).map(({ message }) => message)).toEqual(messages);
+});
