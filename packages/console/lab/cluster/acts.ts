@@ -46,7 +46,10 @@ export const actSchema = z.discriminatedUnion('do', [
   act('start', { node }),
   /** The node shuts down gracefully, and sends a shutdown notice first. */
   act('stop', { node }),
+  /** The process ends at once. A write that it has not synced survives in the page cache. */
   act('kill', { node }),
+  /** The process ends at once, and a write that it has not synced is lost. Its sent messages still arrive. */
+  act('lose power', { node }),
   /** The process is suspended until `thaw` or `heal`, as by SIGSTOP. */
   act('freeze', { node }),
   act('thaw', { node }),

@@ -11,7 +11,9 @@ import { type Losses, mayBootstrapBeside, mayLose } from '#simulator/checks/ledg
 import { MasterProcess } from '#simulator/model/master-process';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { World } from '#simulator/model/world';
+import type { Journal } from '../traffic/journal';
 import type { Traffic } from '../traffic/traffic';
+import { describeRecords } from '../traffic/wording';
 import type { Act } from './acts';
 import type { Appends } from './appends';
 import type { LabChecker } from './lab-checker';
@@ -24,6 +26,7 @@ interface ClusterParts {
   readonly ledger: GuaranteeLedger;
   readonly checker: LabChecker;
   readonly appends: Appends;
+  readonly journal: Journal;
   readonly traffic: Traffic;
   readonly faults: NodeFaults;
   /** The nodes that are shutting down, each with the simulated time at which its process will end. */
@@ -52,7 +55,10 @@ export function perform(act: Act, cluster: ClusterParts): void {
     case 'stop':
       return stop(act.node, cluster);
     case 'kill':
+      noteUnsynced(act.node, 'survives in the page cache, and the system writes it to the disk', cluster);
       return kill(act.node, cluster);
+    case 'lose power':
+      return losePower(act.node, cluster);
     case 'freeze':
       return world.processes.get(act.node)?.freeze();
     case 'thaw':
@@ -135,6 +141,21 @@ function kill(node: string, { world, appends }: ClusterParts): void {
   world.kill(node);
   // The clients that were waiting at the killed process lose their connections.
   appends.dropLost();
+}
+
+function losePower(node: string, cluster: ClusterParts): void {
+  // The simulation drops a dead node's messages in flight. A fast disk syncs before a batch reaches the
+  // broker, so the user could then never leave the secondaries with an entry that the master lacks.
+  cluster.traffic.deliverFrom(node);
+  noteUnsynced(node, 'is lost with the page cache', cluster);
+  cluster.world.diskOf(node).losePower();
+  kill(node, cluster);
+}
+
+/** Says what becomes of the records that the node has written and not synced, if there are any. */
+function noteUnsynced(node: string, fate: string, { world, journal }: ClusterParts): void {
+  const { unsynced } = world.diskOf(node);
+  if (unsynced.length > 0) journal.note(`The unsynced write of ${describeRecords(unsynced)} ${fate}.`);
 }
 
 function transfer(to: string, world: World): void {

@@ -21,6 +21,9 @@ export function NodeControls({ lab, nodes }: NodeControlsProps) {
   return (
     <div class="scrolls">
       <table class="lab-nodes">
+        <caption class="quiet">
+          A master’s unsynced write survives a kill in the page cache, but not a power loss.
+        </caption>
         <thead>
           <tr>
             <th scope="col">Node</th>
@@ -72,6 +75,7 @@ function NodeRow({ node, perform }: NodeRowProps) {
       </th>
       <Buttons>
         {isUp ? button('Kill', { do: 'kill', node: id }) : button('Start', { do: 'start', node: id })}
+        {button('Power loss', { do: 'lose power', node: id })}
         {toggle('Freeze', isFrozen, [
           { do: 'freeze', node: id },
           { do: 'thaw', node: id },

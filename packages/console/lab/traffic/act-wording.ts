@@ -33,6 +33,7 @@ const PREDICATES = {
   start: 'is started',
   stop: 'is stopped',
   kill: 'is killed',
+  'lose power': 'loses power',
   freeze: 'is frozen',
   thaw: 'is thawed',
   cut: 'is cut off from the broker',

@@ -108,6 +108,14 @@ export class Traffic {
     }
   }
 
+  /** Lets the messages that the node has sent reach the broker now, except those that the user has delayed. */
+  deliverFrom(node: string): void {
+    for (const [id, flight] of [...this.flights]) {
+      const { isToBroker, connection, arrivesAtMs } = flight.hop;
+      if (isToBroker && connection.node === node && arrivesAtMs === flight.arrivesAtMs) this.arrive(id, flight);
+    }
+  }
+
   private send(hop: Hop): void {
     this.lastId += 1;
     this.schedule(this.lastId, { hop, sentAtMs: this.world.now, arrivesAtMs: hop.arrivesAtMs });
@@ -116,11 +124,14 @@ export class Traffic {
   private schedule(id: number, flight: Flight): void {
     this.flights.set(id, flight);
     this.world.timeline.at(flight.arrivesAtMs, () => {
-      // The hop was dropped, or was delayed and has another timer.
-      if (this.flights.get(id) !== flight) return;
-      this.flights.delete(id);
-      if (flight.hop.isToBroker) this.publishedAtMs.set(flight.hop.cargo.envelope, this.world.now);
-      flight.hop.arrive();
+      // The hop may have arrived or been dropped already, or may have been delayed and have another timer.
+      if (this.flights.get(id) === flight) this.arrive(id, flight);
     });
+  }
+
+  private arrive(id: number, { hop }: Flight): void {
+    this.flights.delete(id);
+    if (hop.isToBroker) this.publishedAtMs.set(hop.cargo.envelope, this.world.now);
+    hop.arrive();
   }
 }

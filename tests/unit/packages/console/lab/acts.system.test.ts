@@ -5,6 +5,7 @@ import { entriesFrom } from '#console/lab/cluster/entries';
 import { FIRST_SETUP } from '#console/lab/cluster/setup';
 import { readAddress } from '#console/lab/play/address';
 import { Session } from '#console/lab/play/session';
+import { append } from '#console/lab/scenes/parts';
 
 function runFor(session: Session, ms: number): void {
   session.seek(session.nowMs + ms);
@@ -12,7 +13,7 @@ function runFor(session: Session, ms: number): void {
 }
 
 /** Returns a paused session whose cluster has settled, and has then suffered these acts. */
-function after(acts: readonly Act[], address = ''): Session {
+function settled(acts: readonly Act[], address = ''): Session {
   const session = new Session(() => undefined);
   session.open(readAddress(address));
   runFor(session, 5_000);
@@ -33,11 +34,11 @@ describe('a node that is still shutting down', () => {
   const stop: Act = { do: 'stop', node: 'secondary-1' };
 
   test('is shown as stopped, so that the page offers to start it', () => {
-    expect(stateOf(after([stop]), 'secondary-1')).toBe('stopped');
+    expect(stateOf(settled([stop]), 'secondary-1')).toBe('stopped');
   });
 
   test.each<Act>([{ do: 'heal' }, { do: 'start', node: 'secondary-1' }])('runs again after %j', (act) => {
-    const session = after([stop, act]);
+    const session = settled([stop, act]);
     runFor(session, 5_000);
     expect(stateOf(session, 'secondary-1')).toBe('Healthy');
   });
@@ -48,5 +49,32 @@ describe('a node that is still shutting down', () => {
     session.open({ what: 'play', setup: FIRST_SETUP, acts, atMs: 0 });
     runFor(session, 10_000);
     expect(stateOf(session, 'secondary-1')).toBe('stopped');
+  });
+});
+
+describe('a master that has begun to sync an entry', () => {
+  function syncing(): Session {
+    const session = settled([append('Msg1', 'all')]);
+    while (!lastSteps(session).includes('begins to sync its disk and publishes entry 1'))
+      expect(session.step()).toBe(true);
+    return session;
+  }
+
+  test('keeps the entry in a kill, and the lab says why', () => {
+    const session = syncing();
+    session.perform({ do: 'kill', node: 'master' });
+    expect(lanes(session)[0]).toBe('Msg1');
+    expect(lastSteps(session)).toContain('The unsynced write of entry 1 survives in the page cache');
+  });
+
+  test('lacks the entry after a power loss, and gets it back from the secondaries', () => {
+    const session = syncing();
+    session.perform({ do: 'lose power', node: 'master' });
+    expect(lastSteps(session)).toContain('The unsynced write of entry 1 is lost');
+    runFor(session, 100);
+    expect(lanes(session)).toEqual(['', 'Msg1', 'Msg1']);
+    session.perform({ do: 'heal' });
+    runFor(session, 5_000);
+    expect([lanes(session), session.stage.failure]).toEqual([['Msg1', 'Msg1', 'Msg1'], null]);
   });
 });
