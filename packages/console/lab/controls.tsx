@@ -11,6 +11,7 @@ import { useConsole } from '../page/state/console-state';
 import type { Setup } from './cluster/setup';
 import { BrokerControls } from './controls/broker-controls';
 import { ClusterForm } from './controls/cluster-form';
+import { ForceOffer } from './controls/force-offer';
 import { NetworkMap } from './controls/network-map';
 import { NodeControls } from './controls/node-controls';
 import { RunReport } from './controls/run-report';
@@ -85,6 +86,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
             <BrokerControls lab={lab} status={status} />
           </div>
         )}
+        {status.force !== null && <ForceOffer lab={lab} force={status.force} />}
         <RunReport status={status} />
       </section>
       {/* The lanes clear their cached entries when the log id changes, but scenes with the same seed have the

@@ -55,6 +55,8 @@ export const actSchema = z.discriminatedUnion('do', [
   act('thaw', { node }),
   /** An operator asks the master to transfer leadership to this node. */
   act('transfer', { to: node }),
+  /** An operator forces the log to continue without a majority of its voters (forcing.ts). */
+  act('force', {}),
 
   /** The node is cut off from the broker, until `join` or `heal`. */
   act('cut', { node }),

@@ -4,6 +4,7 @@ import type { AppendFailure, AppendOutcome, AppendRequest } from '#console/model
 import { versionConflict } from '#console/model/version-conflict';
 import type { AppendAnswer } from '#master/core/events';
 import { nodeLabel } from '#protocol/node-label';
+import { withoutCommands } from './advice';
 
 /** Returns the outcome for an answer that arrived `elapsedMs` after the client's request. */
 export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs: number): AppendOutcome {
@@ -17,7 +18,7 @@ export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs
       return { status: 'acknowledged', seq, version, repeated, w, acks, elapsedMs };
     }
     case 'refused':
-      return refused(answer.detail, answer.stored ?? false);
+      return refused(withoutCommands(answer.detail), answer.stored ?? false);
     case 'unresolved':
       return { ...unresolved(answer), seq: answer.seq, stored: answer.stored, elapsedMs };
     case 'unsatisfiable':

@@ -8,6 +8,7 @@ import type { LogRecord } from '#protocol/record';
 import { topologyOf } from '#protocol/topology';
 import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
+import { withoutCommands } from './advice';
 import { takenAt } from './entries';
 import { foremostMaster } from './leader';
 import { deafnessOf, type NodeContext, nodeView } from './node-view';
@@ -79,7 +80,7 @@ function closedBy(master: MasterProcess | null, world: World): Closed | null {
   // A master that hears nobody misses all nodes, although they may be up. They are not to blame.
   const deafness = deafnessOf(master.node, world).join(' ');
   if (deafness !== '') return { reason: problem, detail: `The master hears no node. ${deafness}`, missing: [] };
-  return { reason: problem, detail, missing: missing.map(({ id }) => id) };
+  return { reason: problem, detail: withoutCommands(detail), missing: missing.map(({ id }) => id) };
 }
 
 function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): ClusterView['exposure'] {

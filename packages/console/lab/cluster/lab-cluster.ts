@@ -26,6 +26,7 @@ import { Journal } from '../traffic/journal';
 import { Traffic } from '../traffic/traffic';
 import type { Act, TimedAct } from './acts';
 import { Appends, type OutcomeListener } from './appends';
+import { Forcing } from './forcing';
 import { LabChecker, withoutChecks } from './lab-checker';
 import { NodeFaults } from './node-faults';
 import { perform } from './performing';
@@ -48,6 +49,7 @@ export class LabCluster implements Stage {
   readonly checker: LabChecker;
   readonly appends: Appends;
   readonly faults: NodeFaults;
+  readonly forcing: Forcing;
   /** All acts that were performed so far, oldest first. */
   readonly acts: TimedAct[] = [];
   readonly shutdowns = new Map<string, number>();
@@ -79,6 +81,7 @@ export class LabCluster implements Stage {
     this.traffic = new Traffic(this.world, this.journal);
     this.appends = new Appends(this.world, onOutcome);
     this.faults = new NodeFaults(this.world, random.split('node faults'));
+    this.forcing = new Forcing(this.world, this.ledger, this.journal);
     this.checker = new LabChecker(this);
     this.world.watcher = rule === null ? this.checker : withoutChecks(this.checker);
     this.playback = new Playback(this.world.timeline, idleCourse());

@@ -16,6 +16,7 @@ import type { Traffic } from '../traffic/traffic';
 import { describeRecords } from '../traffic/wording';
 import type { Act } from './acts';
 import type { Appends } from './appends';
+import type { Forcing } from './forcing';
 import type { LabChecker } from './lab-checker';
 import { hasForgottenLock } from './leader';
 import type { NodeFaults } from './node-faults';
@@ -29,6 +30,7 @@ interface ClusterParts {
   readonly journal: Journal;
   readonly traffic: Traffic;
   readonly faults: NodeFaults;
+  readonly forcing: Forcing;
   /** The nodes that are shutting down, each with the simulated time at which its process will end. */
   readonly shutdowns: Map<string, number>;
 }
@@ -65,6 +67,8 @@ export function perform(act: Act, cluster: ClusterParts): void {
       return world.processes.get(act.node)?.thaw();
     case 'transfer':
       return transfer(act.to, world);
+    case 'force':
+      return cluster.forcing.begin();
     case 'cut':
       return world.bar(act.node);
     case 'join':

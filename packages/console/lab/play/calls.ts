@@ -9,6 +9,7 @@
 import type { AppendOutcome, Biography, Entry, WhatIf } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import type { Act, ActOf } from '../cluster/acts';
+import type { Forcing } from '../cluster/forcing';
 import type { RuleId } from '../cluster/rules';
 import type { Setup } from '../cluster/setup';
 import type { JournalLine } from '../traffic/journal';
@@ -114,6 +115,8 @@ export interface LabStatus {
    * hold after any loss are checked from then on.
    */
   readonly isFullyChecked: boolean;
+  /** The state of the force that the log needs, or null if it needs none. */
+  readonly force: ForceStatus | null;
   readonly scene: SceneStatus | null;
   /** Whether the default cluster is shown: the link had no parameters, and the user has not acted yet. */
   readonly isUntouched: boolean;
@@ -127,6 +130,8 @@ export interface LabStatus {
   /** The last lines of the raw trace while a run is paused. Otherwise the list is empty. */
   readonly recent: readonly string[];
 }
+
+export type ForceStatus = Readonly<Pick<Forcing, 'isAsking' | 'refusal'>>;
 
 export interface SceneStatus extends SceneTitle {
   /** The part after `#lab` of the link to the current step. */

@@ -5,6 +5,7 @@
  */
 import { z } from 'zod';
 import { actSchema, nextMessageAfter } from '../cluster/acts';
+import { withoutCommands } from '../cluster/advice';
 import { clusterView } from '../cluster/cluster-view';
 import { entriesFrom } from '../cluster/entries';
 import { foremostMaster } from '../cluster/leader';
@@ -139,7 +140,7 @@ export class LabHost {
       const answer = foremostMaster(world)?.machine.view.whatIf(nowMs, lost, standbys) ?? null;
       if (answer === null) throw new Error('No master is up, and only a master knows the positions of all nodes.');
       if ('outcome' in answer) throw new Error(answer.detail);
-      return answer;
+      return { ...answer, why: withoutCommands(answer.why) };
     },
   };
 

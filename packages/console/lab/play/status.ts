@@ -1,6 +1,7 @@
 /** Builds the `LabStatus` that the worker sends to the lab's controls. */
 import { count } from '#console/page/format';
 import { LOAD_SEQ_MAX } from '../cluster/appends';
+import type { Forcing } from '../cluster/forcing';
 import { LabCluster } from '../cluster/lab-cluster';
 import { foremostMaster } from '../cluster/leader';
 import { RULES, type RuleId } from '../cluster/rules';
@@ -8,7 +9,7 @@ import { SeedRun } from '../cluster/seed-run';
 import type { Stage } from '../cluster/stage';
 import type { ScenePlay } from '../scenes/scene';
 import { writeAddress } from './address';
-import type { LabStatus, NodeStatus, RuleStatus, SceneStatus } from './calls';
+import type { ForceStatus, LabStatus, NodeStatus, RuleStatus, SceneStatus } from './calls';
 import type { Session } from './session';
 
 /** The number of lines of a run's raw trace that are shown while the run is paused. */
@@ -36,6 +37,7 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
     limit: limitOf(session, cluster),
     failure: stage.failure,
     isFullyChecked: cluster?.ledger.isGuaranteed ?? true,
+    force: cluster === null ? null : forceStatus(cluster.forcing),
     scene: scene === null ? null : sceneStatus(scene, writeAddress(session.link), cluster?.setup.without !== undefined),
     isUntouched: session.isUntouched,
     broker: { isUp: broker.isUp, isBlocked: broker.isBlocked },
@@ -53,6 +55,10 @@ function limitOf({ isAtLimit }: Session, cluster: LabCluster | null): string | n
   if (cluster === null || cluster.appends.perSecond === 0) return null;
   const isFull = (foremostMaster(cluster.world)?.machine.view.head ?? 0) >= LOAD_SEQ_MAX;
   return isFull ? `The load has stopped, because it appends ${count(LOAD_SEQ_MAX)} entries at most.` : null;
+}
+
+function forceStatus({ isNeeded, isAsking, refusal }: Forcing): ForceStatus | null {
+  return isNeeded ? { isAsking, refusal } : null;
 }
 
 function sceneStatus({ scene, at, step, isMet, isStuck }: ScenePlay, address: string, isRemoved: boolean): SceneStatus {

@@ -16,6 +16,8 @@ export function describeAct(act: Act): string | null {
       return act.perSecond === 0 ? 'The load ends.' : `A load of ${count(act.perSecond)} appends per second begins.`;
     case 'transfer':
       return `An operator chooses ${nodeLabel(act.to)} as the next master.`;
+    case 'force':
+      return 'An operator asks the master to force the log.';
     case 'stop broker':
       return act.losesData ? 'The broker is stopped, and loses its data.' : 'The broker is stopped.';
     case 'start broker':

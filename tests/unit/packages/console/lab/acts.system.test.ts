@@ -3,8 +3,9 @@ import type { Act } from '#console/lab/cluster/acts';
 import { clusterView } from '#console/lab/cluster/cluster-view';
 import { entriesFrom } from '#console/lab/cluster/entries';
 import { FIRST_SETUP } from '#console/lab/cluster/setup';
-import { readAddress } from '#console/lab/play/address';
+import { readAddress, writeAddress } from '#console/lab/play/address';
 import { Session } from '#console/lab/play/session';
+import { labStatus } from '#console/lab/play/status';
 import { append } from '#console/lab/scenes/parts';
 
 function runFor(session: Session, ms: number): void {
@@ -76,5 +77,47 @@ describe('a master that has begun to sync an entry', () => {
     session.perform({ do: 'heal' });
     runFor(session, 5_000);
     expect([lanes(session), session.stage.failure]).toEqual([['Msg1', 'Msg1', 'Msg1'], null]);
+  });
+});
+
+const loseDisks = (nodes: readonly string[]): Act[] => nodes.map((node) => ({ do: 'lose disk', node }));
+
+describe('a force', () => {
+  function afterLoss(leaders: string, lost: readonly string[]): Session {
+    const session = settled([append('Msg1', 'all')], `?leaders=${leaders}`);
+    runFor(session, 1_000);
+    for (const act of [...loseDisks(lost), { do: 'heal' } as const]) session.perform(act);
+    return session;
+  }
+
+  test.each([
+    ['master', ['secondary-1', 'secondary-2'], 'Msg1 Msg2'],
+    ['master', ['master', 'secondary-1'], 'Msg1 Msg2'],
+    ['master', ['master', 'secondary-1', 'secondary-2'], 'Msg2'],
+    ['any', ['node-1', 'node-2'], 'Msg1 Msg2'],
+  ])('with leaders=%s and the disks of %j lost, is offered and leads to the log %s', (leaders, lost, log) => {
+    const session = afterLoss(leaders, lost);
+    expect(labStatus(session, 0).force).toEqual({ isAsking: false, refusal: null });
+    session.perform({ do: 'force' });
+    runFor(session, 15_000);
+    session.perform(append('Msg2', 'all'));
+    runFor(session, 1_000);
+    expect(lanes(session)).toEqual([log, log, log]);
+    expect(labStatus(session, 0)).toMatchObject({ force: null, failure: null });
+
+    const replay = new Session(() => undefined);
+    replay.open(readAddress(writeAddress(session.link)));
+    runFor(replay, session.nowMs);
+    expect(replay.stage.world.trace.hash).toBe(session.stage.world.trace.hash);
+  });
+
+  test('is not offered after the loss of a minority', () => {
+    expect(labStatus(afterLoss('master', ['master']), 0).force).toBeNull();
+  });
+
+  test('says so if no master answers', () => {
+    const session = settled([...loseDisks(['master', 'secondary-1']), { do: 'force' }]);
+    runFor(session, 31_000);
+    expect(labStatus(session, 0).force?.refusal).toBe('The log was not forced. No master has answered.');
   });
 });

@@ -252,3 +252,33 @@ test.each([
   await joined.until(({ head }) => head === messages.length);
   expect((await source.entries('master', 1, 9)).map(({ message }) => message)).toEqual(messages);
 });
+
+describe('the lab advises no command of a real cluster', () => {
+  const COMMAND = /rlog |POST |backup/;
+  const lose = (...nodes: string[]) => [...nodes.map((node) => ({ do: 'lose disk', node })), { do: 'heal' }];
+
+  test.each([
+    [/has to force a new configuration\.$/, lose('secondary-1', 'secondary-2')],
+    [/to force the log\.$/, lose('master', 'secondary-1')],
+    [/bootstrap a new one\.$/, lose('master', 'secondary-1', 'secondary-2')],
+    [
+      /is full\.$/,
+      [
+        { do: 'fill disk', node: 'master', isFull: true },
+        { do: 'load', perSecond: 10, w: 1 },
+      ],
+    ],
+  ])('in the refusal %s', async (ending, acts) => {
+    const joined = await wellCluster();
+    for (const act of acts) await joined.source.perform(act);
+    const { closed } = await joined.until((view) => ending.test(view.closed?.detail ?? ''));
+    const outcome = await joined.source.append(REQUEST, new AbortController().signal);
+    expect(closed.detail).not.toMatch(COMMAND);
+    expect(outcome).toMatchObject({ status: 'refused', detail: closed.detail });
+  });
+
+  test('in "What if"', async () => {
+    const { source } = await wellCluster();
+    expect((await source.whatIf(['secondary-1', 'secondary-2'])).why).toContain('until an operator forces it.');
+  });
+});
