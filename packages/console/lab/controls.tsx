@@ -113,11 +113,11 @@ function startOf(setup: Setup | null): string {
 }
 
 /** Returns the sentence that says which invariants are checked, and whether one is violated. */
-function describeChecks({ setup, failure, isFullyChecked }: LabStatus): string {
+function describeChecks({ setup, failure, whyPartlyChecked }: LabStatus): string {
   if (setup?.without !== undefined) return 'A rule is removed, so the invariants of the log are not checked.';
   if (failure !== null) return 'An invariant is violated. This should never happen: please report the link.';
-  if (isFullyChecked) return 'Every step is checked against the invariants of the log. None is violated.';
-  return 'Data was lost. Every step is checked against the invariants that hold after any loss. None is violated.';
+  if (whyPartlyChecked === null) return 'Every step is checked against the invariants of the log. None is violated.';
+  return `${whyPartlyChecked}. Since then, only the invariants that hold after any loss are checked. None is violated.`;
 }
 
 /** Says what the lab is, and invites a first-time visitor to play the first scene. */

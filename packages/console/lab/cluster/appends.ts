@@ -11,6 +11,7 @@ import { LATENCY_BOUNDS_MS } from '#console/model/view';
 import type { AppendAnswer } from '#master/core/events';
 import { fieldFaults } from '#protocol/entry';
 import { capitalLabel } from '#protocol/node-label';
+import { unpack } from '#simulator/model/envelope';
 import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
 import type { ClientStatus } from '../play/calls';
@@ -67,13 +68,12 @@ export class Appends {
 
   /**
    * Returns up to two clients for the diagram. The first has waited longest. The second is the latest client
-   * whose acknowledged entry is on no disk, or else the client that was answered last.
+   * whose acknowledged entry is lost, or else the client that was answered last.
    */
   get clients(): readonly ClientStatus[] {
     const [open] = this.open;
     const waiting = open === undefined ? null : clientOf(open.append, 'waits', open.process.node);
-    const disks = [...this.world.disks.values()];
-    const lost = this.acknowledged.findLast(({ id }) => disks.every((disk) => disk.seqOfId(id) === null));
+    const lost = this.acknowledged.findLast(({ id }) => isLost(id, this.world));
     const answered: ClientStatus | null = lost === undefined ? this.lastEnded : { ...lost.client, state: 'lost' };
     return [waiting, answered].filter((client) => client !== null);
   }
@@ -180,6 +180,13 @@ export class Appends {
   private masterFor(node: string | undefined): MasterProcess | null {
     return node === undefined ? foremostMaster(this.world) : this.world.masterOf(node);
   }
+}
+
+/** Returns whether the entry is on no disk, and in no queue from which it could still reach a disk. */
+function isLost(id: string, { disks, broker }: World): boolean {
+  if (disks.values().some((disk) => disk.seqOfId(id) !== null)) return false;
+  const queued = broker.queues.values().flatMap(({ unsettled, ready }) => [...unsettled.values(), ...ready]);
+  return !queued.map(unpack).some((batch) => batch?.type === 'entries' && batch.records.some((each) => each.id === id));
 }
 
 function clientOf({ message, w }: Append, state: ClientStatus['state'], node: string | null): ClientStatus {

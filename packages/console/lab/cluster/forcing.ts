@@ -71,7 +71,10 @@ export class Forcing {
     const begin = best.state === 'refused' && best.problem === 'nothing-to-force' ? 'new' : 'best';
     const plan = view.forcePlan(world.now, begin);
     // The guarantee ends as soon as the master accepts the request, even if the force is not ready yet.
-    if (plan.state !== 'refused') ledger.force();
+    if (plan.state !== 'refused') {
+      ledger.giveUp('An operator has asked for a force');
+      ledger.force();
+    }
     master.dispatch({ type: 'force', request: world.nextRequest(), begin, at: world.timestamp });
     return plan;
   }

@@ -3,11 +3,13 @@
  *
  * Some acts destroy more than the log is guaranteed to survive (packages/simulator/checks/ledger.ts decides
  * which). Such an act first records in the `GuaranteeLedger` that the guarantee has ended, as the fault
- * injection of `npm run sim` does. Otherwise the checkers would report the loss as a violation.
+ * injection of `npm run sim` does. Otherwise the checkers would report the loss as a violation. The page
+ * shows the recorded reason.
  */
 
+import { capitalLabel } from '#protocol/node-label';
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
-import { type Losses, mayBootstrapBeside, mayLose } from '#simulator/checks/ledger';
+import { mayBootstrapBeside, mayLose } from '#simulator/checks/ledger';
 import { MasterProcess } from '#simulator/model/master-process';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { World } from '#simulator/model/world';
@@ -114,7 +116,8 @@ function performOnDiskOrBroker(act: DiskOrBrokerAct, cluster: ClusterParts): voi
       return loseDisk(act.node, act.do, cluster);
     case 'stop broker':
       if (!world.broker.isUp) return undefined;
-      if (act.losesData) giveUpIfSecondLogPossible({ brokerData: true }, cluster);
+      if (act.losesData && mayBootstrapBeside(world, { brokerData: true }))
+        cluster.ledger.giveUp('The broker has lost its data, so blank nodes could bootstrap a second log');
       return world.stopBroker(act.losesData);
     case 'start broker':
       return world.startBroker();
@@ -170,18 +173,13 @@ function transfer(to: string, world: World): void {
 
 function loseDisk(node: string, how: 'lose disk' | 'damage disk', cluster: ClusterParts): void {
   const { world, ledger, checker } = cluster;
-  if (!mayLose(world, node)) ledger.giveUp(`${node} loses its disk`);
-  giveUpIfSecondLogPossible({ disks: [node] }, cluster);
+  if (!mayLose(world, node) || mayBootstrapBeside(world, { disks: [node] }))
+    ledger.giveUp(`${capitalLabel(node)} has ${how === 'lose disk' ? 'lost its' : 'had a damaged'} disk`);
   kill(node, cluster);
   const disk = world.diskOf(node);
   if (how === 'lose disk') disk.wipe();
   else disk.damage();
   checker.lost(disk);
-}
-
-/** Ends the guarantee if these losses could let the blank nodes bootstrap a second log. */
-function giveUpIfSecondLogPossible(losses: Losses, { world, ledger }: ClusterParts): void {
-  if (mayBootstrapBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }
 
 function heal(cluster: ClusterParts): void {

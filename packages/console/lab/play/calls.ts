@@ -111,10 +111,10 @@ export interface LabStatus {
   /** The description of the violated invariant, or null if none was violated. */
   readonly failure: string | null;
   /**
-   * False once the user has destroyed more than the log is guaranteed to survive. Only the invariants that
-   * hold after any loss are checked from then on.
+   * The act after which the checkers cannot be sure that the log survives, as a clause, or null if there was
+   * none. Only the invariants that hold after any loss are checked from then on, even if no entry was lost.
    */
-  readonly isFullyChecked: boolean;
+  readonly whyPartlyChecked: string | null;
   /** The state of the force that the log needs, or null if it needs none. */
   readonly force: ForceStatus | null;
   readonly scene: SceneStatus | null;
@@ -161,7 +161,7 @@ export interface RuleStatus {
 
 /** The client of one append. */
 export interface ClientStatus extends Pick<ActOf<'append'>, 'message' | 'w'> {
-  /** `lost` means that the append was acknowledged, but its entry is now on no disk. */
+  /** `lost` means that the append was acknowledged, but its entry is now on no disk and in no queue. */
   readonly state: 'waits' | 'lost' | AppendOutcome['status'];
   /** The node that the client asked, or null if no master was up. */
   readonly node: string | null;

@@ -36,7 +36,7 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
     isOver: stage.isOver || session.isAtLimit,
     limit: limitOf(session, cluster),
     failure: stage.failure,
-    isFullyChecked: cluster?.ledger.isGuaranteed ?? true,
+    whyPartlyChecked: cluster?.ledger.why ?? null,
     force: cluster === null ? null : forceStatus(cluster.forcing),
     scene: scene === null ? null : sceneStatus(scene, writeAddress(session.link), cluster?.setup.without !== undefined),
     isUntouched: session.isUntouched,

@@ -121,3 +121,15 @@ describe('a force', () => {
     expect(labStatus(session, 0).force?.refusal).toBe('The log was not forced. No master has answered.');
   });
 });
+
+test('an entry that outlives the master’s disk in the queues is never called lost', () => {
+  const cut = ['secondary-1', 'secondary-2'].map((node): Act => ({ do: 'cut', node }));
+  const session = settled([...cut, append('Msg1', 1)]);
+  runFor(session, 50);
+  session.perform({ do: 'lose disk', node: 'master' });
+  expect(labStatus(session, 0).clients).toMatchObject([{ message: 'Msg1', state: 'acknowledged' }]);
+  session.perform({ do: 'heal' });
+  runFor(session, 5_000);
+  expect(lanes(session)).toEqual(['Msg1', 'Msg1', 'Msg1']);
+  expect(labStatus(session, 0).whyPartlyChecked).toBe('Node "master" has lost its disk');
+});
