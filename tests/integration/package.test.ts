@@ -22,6 +22,8 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { VERSION } from '#process/version';
 import { beyondCi, beyondCiSample, coveredBy } from '#tests/support/ci-sample';
+import { referencesOf } from '#tests/support/links';
+import { projectFiles } from '#tests/support/project-files';
 import { withQuietTerminals } from '#tests/support/quiet-terminals';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
@@ -110,6 +112,13 @@ describe.each(INSTALLS)('installed from %s', (folder) => {
       (path) => !path.startsWith('node_modules'),
     );
     expect(files.filter((path) => /(?<!\.d)\.ts$|\.map$|(^|\/)tests?\//.test(path))).toEqual([]);
+  });
+
+  it('has every file of ops/ and rabbitmq/ that the manual links to', () => {
+    const pages = projectFiles(ROOT, 'docs').filter((path) => path.endsWith('.md'));
+    const linked = pages.flatMap((page) => referencesOf(ROOT, page)).filter((path) => /^(ops|rabbitmq)\b/.test(path));
+    expect(linked).toEqual(expect.arrayContaining(['ops/prometheus/rules.yml', 'rabbitmq/container.conf']));
+    expect(linked.filter((path) => !existsSync(pathOf(folder, 'node_modules/replicated-log', path)))).toEqual([]);
   });
 
   it('runs a log, to which its client and the standalone client append', async () => {
