@@ -7,6 +7,7 @@
  */
 import { ConsumerError, type RlogError } from '../errors';
 import { pause } from '../transport/retries';
+import { attemptsOf, type BackoffOptions, backoffMs } from './backoff';
 import type { Batch, Signals } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
 import { watched } from './handler-watch';
@@ -15,14 +16,7 @@ import type { RunOptions } from './run-options';
 /** The options of the consumer that govern the attempts. `RetryOptions` in handling.ts describes `retry`. */
 export interface Attempting extends RunOptions {
   readonly name: string;
-  readonly retry?:
-    | {
-        readonly attempts?: number | undefined;
-        readonly minMs?: number | undefined;
-        readonly maxMs?: number | undefined;
-        readonly park?: unknown;
-      }
-    | undefined;
+  readonly retry?: (BackoffOptions & { readonly park?: unknown }) | undefined;
 }
 
 export interface AttemptParts extends Pick<Signals, 'closed' | 'activity'> {
@@ -61,7 +55,8 @@ export async function attempted<Output>(
   options: Attempting,
   { closed, aborted, activity, warnings, isStopping }: AttemptParts,
 ): Promise<Attempted<Awaited<Output>>> {
-  const { attempts = 5, minMs = 100, maxMs = 10_000, park } = options.retry ?? { attempts: 1 };
+  const attempts = attemptsOf(options.retry);
+  const park = options.retry?.park;
   const call = { name: options.name, seq: entries[0]?.seq, failed: aborted };
   try {
     for (let attempt = 1, calls = 1; ; calls += 1) {
@@ -88,7 +83,7 @@ export async function attempted<Output>(
         warnings.record({ entries, error, sequel: closed.aborted ? IS_ENDING : 'scheduled a retry' });
         if (!closed.aborted) activity.recordRetry(call, error);
       }
-      await pause(Math.min(minMs * 2 ** (calls - 1), maxMs) * (1 - Math.random() / 4), closed);
+      await pause(backoffMs(calls, options.retry), closed);
       if (closed.aborted) return 'abandoned';
     }
   } finally {

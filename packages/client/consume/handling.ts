@@ -20,11 +20,12 @@ import { copyOf } from '../append/arguments';
 import { type BulkLine, type CheckLine, isCheck } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
 import { ConflictError, ConsumerError, copyOf as copyOfError, RefusedError, RlogError } from '../errors';
-import { checkCounts, checked, checkFunctions, type Names } from '../options';
+import { checked, checkFunctions, type Names } from '../options';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
 import { whenAborted } from '../transport/shared-aborts';
 import { withWriter } from '../writer-header';
 import { attempted, IS_ENDING } from './attempts';
+import { BACKOFF, type BackoffOptions, checkBackoff } from './backoff';
 import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
 import { areSeveral, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
@@ -63,19 +64,7 @@ export type Handler<Read = Entry, Line = NewEntry> = (
 ) => HandlerOutput<Line>;
 
 /** How a consumer retries a handler that throws or exceeds `handlerTimeoutMs`. */
-export interface RetryOptions<Read = Entry, Line = NewEntry> {
-  /**
-   * How many times the handler is tried on the same entries, including the first call. The default is 5, and
-   * `Infinity` never gives up.
-   */
-  readonly attempts?: number | undefined;
-  /**
-   * The backoff after the first failure, in milliseconds. It doubles with each further failure, and jitter
-   * shortens each pause by up to a quarter. The default is 100.
-   */
-  readonly minMs?: number | undefined;
-  /** The longest backoff, in milliseconds. The default is 10,000. */
-  readonly maxMs?: number | undefined;
+export interface RetryOptions<Read = Entry, Line = NewEntry> extends BackoffOptions {
   /**
    * Sets aside an entry that keeps failing, so that the consumer can continue. It is called with that entry,
    * or the entries of its atomic append, after the last attempt. `error` is the handler's error, or the log's
@@ -109,14 +98,14 @@ interface Committing {
   readonly sequel: string;
 }
 
-const RETRY: Names<RetryOptions> = { attempts: true, minMs: true, maxMs: true, park: true };
+const RETRY: Names<RetryOptions> = { ...BACKOFF, park: true };
 const CALLED_PARK = 'called park';
 const RERUNS = 'runs the handler again';
 
 /** @throws TypeError */
 export function checkRetry(retry: RetryOptions): void {
-  const { attempts, minMs, maxMs, park } = checked('retry', retry, RETRY);
-  checkCounts({ minMs, maxMs, 'retry.attempts': attempts === Number.POSITIVE_INFINITY ? 1 : attempts });
+  const { park } = checked('retry', retry, RETRY);
+  checkBackoff(retry);
   if (park !== undefined) checkFunctions({ park });
 }
 
