@@ -57,7 +57,7 @@ export type { FilteredTailOptions, TailEvent, TailOptions, TailProgress, Unfilte
 export type { Time } from './read/time';
 export type { InStream, OfStreams, OfTypes, Selected, TypeOf } from './selected';
 export type { EventArguments, EventEntry, EventLog, JsonLog, NewEvent, Types, ValueLog } from './streams/json-log';
-export type { Snapshot, Start } from './streams/snapshot';
+export type { FoldVersion, Snapshot, Start } from './streams/snapshot';
 export type { Output, WithoutId } from './streams/stream-log';
 export type { UpdateOptions } from './streams/update';
 export type { UpdateResult, UpdateSummary } from './streams/update-result';

@@ -16,7 +16,7 @@ import type { PageParams, StreamStart } from '../read/stream-pages';
 import type { CallOptions } from '../transport/call';
 import { type Awaitable, isThenable } from '../values/awaitable';
 import { tagOf } from '../values/json-text';
-import { aheadError, foreignError, recordFolded, type Snapshot, trimmedError } from './snapshot';
+import { aheadError, type FoldVersion, foreignError, recordFolded, type Snapshots, trimmedError } from './snapshot';
 import type { StreamLog } from './stream-log';
 
 /** The state of one stream, as far as the stream has been read. */
@@ -38,7 +38,8 @@ export interface Fold<State> {
 /** The streams of an update, and the callbacks that fold them. */
 export interface Folding<State> {
   readonly streams: readonly string[];
-  readonly snapshots: ReadonlyMap<string, Snapshot<State>>;
+  readonly snapshots: Snapshots<State>;
+  readonly foldVersion: FoldVersion | undefined;
   /**
    * Whether the caller has passed the option `start`, which holds the snapshots. Such a caller wants the
    * states after the update, so the appended entries are folded at once, and not when the states are first
@@ -124,7 +125,7 @@ export class Folds<State> {
   async begin(): Promise<void> {
     const { streams, snapshots, initial } = this.folding;
     for (const stream of streams) {
-      const { state, version, token = null } = snapshots.get(stream) ?? { state: initial(stream), version: 0 };
+      const { state, version, token = null } = snapshots.usable.get(stream) ?? { state: initial(stream), version: 0 };
       const first = isThenable(state) ? await this.bounds.callback(state) : state;
       this.all.push({ stream, state: first, version, last: undefined, token, isUnproven: token !== null });
     }
@@ -240,7 +241,7 @@ export class Folds<State> {
         await this.foldIn(fold, end === null ? batch : batch.filter(({ seq }) => seq <= end), onEntry);
     } catch (error) {
       if (isRefusal(error, 'other-history') && fold.isUnproven) throw foreignError(error, stream);
-      throw isRefusal(error, 'trimmed') ? trimmedError(error, stream, fold.version) : error;
+      throw isRefusal(error, 'trimmed') ? trimmedError(error, fold, this.folding.snapshots.ignored.get(stream)) : error;
     }
     if (range.version !== null && range.version < version)
       throw aheadError(stream, { snapshot: version, log: range.version });

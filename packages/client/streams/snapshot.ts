@@ -20,6 +20,18 @@ export interface Snapshot<State> {
    * the token, a snapshot from another log may go unnoticed.
    */
   readonly token?: string | null | undefined;
+  /** The `foldVersion` of the update that returned the snapshot. It is absent if that update had none. */
+  readonly foldVersion?: FoldVersion | null | undefined;
+}
+
+/** Names the meaning of a state: a whole number, or a text that is not empty. */
+export type FoldVersion = number | string;
+
+/** The snapshots in `start`, by stream. */
+export interface Snapshots<State> {
+  readonly usable: ReadonlyMap<string, Snapshot<State>>;
+  /** For each snapshot of another fold, the words that say why it is ignored. */
+  readonly ignored: ReadonlyMap<string, string>;
 }
 
 /**
@@ -41,13 +53,21 @@ export function recordFolded(state: unknown, version: number): void {
 }
 
 /**
- * Validates `start`, and returns its snapshots by stream. The states are copied, because `evolve` may change
- * a state in place.
- * @throws TypeError if a snapshot is invalid, or does not belong to one of `streams`
+ * Validates `start`, and returns its snapshots. The states are copied, because `evolve` may change a state in
+ * place.
+ * @throws TypeError if `foldVersion` or a snapshot is invalid, or a snapshot belongs to none of `streams`
  */
-export function snapshotsIn<State>(start: Start<State>, streams: readonly string[]): Map<string, Snapshot<State>> {
+export function snapshotsIn<State>(
+  start: Start<State>,
+  streams: readonly string[],
+  foldVersion: FoldVersion | undefined,
+): Snapshots<State> {
+  const isValid = typeof foldVersion === 'string' ? foldVersion !== '' : Number.isSafeInteger(foldVersion);
+  if (foldVersion !== undefined && !isValid)
+    throw argumentError(`foldVersion must be a whole number or a text that is not empty, not "${String(foldVersion)}"`);
   if (tagOf(start) !== 'Object') throw new TypeError('start must be an object: { [stream]: { state, version } }');
-  const snapshots = new Map<string, Snapshot<State>>();
+  const usable = new Map<string, Snapshot<State>>();
+  const ignored = new Map<string, string>();
   for (const [stream, snapshot] of Object.entries(start)) {
     if (!streams.includes(stream)) throw argumentError(`start names "${stream}", which is not one of streams`);
     if (snapshot === undefined || snapshot === null) continue;
@@ -61,6 +81,12 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
       refuse(`a version that is a whole number of 0 or more, not the ${typeof version} ${String(version)}`);
     if (token !== null && (typeof token !== 'string' || parseToken(token) === null))
       refuse('the token that update returned with it, or none');
+    // The versions are compared as text, because a database may return a number as a string.
+    const [saved, wanted] = [foldText(snapshot.foldVersion), foldText(foldVersion)];
+    if (saved !== wanted) {
+      ignored.set(stream, `its snapshot was ignored because it has ${saved}, and the update has ${wanted}`);
+      continue;
+    }
     const copy = copyOf(state, new Map()) as State;
     if (copy === state && typeof state === 'object' && state !== null) {
       const reached = uncopiedStates.get(state) ?? version;
@@ -70,10 +96,14 @@ export function snapshotsIn<State>(start: Start<State>, streams: readonly string
         );
       uncopiedStates.set(state, version);
     }
-    if ('state' in snapshot) snapshots.set(stream, { state: copy, version, token });
+    if ('state' in snapshot) usable.set(stream, { state: copy, version, token });
     else if (version > 0) refuse('a state');
   }
-  return snapshots;
+  return { usable, ignored };
+}
+
+function foldText(foldVersion: Snapshot<unknown>['foldVersion']): string {
+  return foldVersion === undefined || foldVersion === null ? 'no foldVersion' : `foldVersion ${foldVersion}`;
 }
 
 /**
@@ -127,13 +157,22 @@ function copyOfView(view: ArrayBufferView): object {
 }
 
 /**
- * Returns a node's `trimmed` refusal with the advice to pass a newer snapshot.
+ * Returns a node's `trimmed` refusal with the advice to pass a snapshot that the update can use.
  * @param version the version up to which the stream is folded
+ * @param whyIgnored the reason why the stream's snapshot was not used, or undefined if there is none
  */
-export function trimmedError({ problem }: RefusedError, stream: string, version: number): RefusedError {
+export function trimmedError(
+  { problem }: RefusedError,
+  { stream, version }: { readonly stream: string; readonly version: number },
+  whyIgnored: string | undefined,
+): RefusedError {
   const lowest =
     typeof problem.firstVersion === 'number' ? `version ${problem.firstVersion - 1} or later` : 'a later version';
-  const detail = `the update needs version ${version + 1} of "${stream}", which was trimmed; pass a snapshot of ${lowest} as start: { "${stream}": { state, version } }`;
+  const remedy =
+    whyIgnored === undefined
+      ? `pass a snapshot of ${lowest} as start: { "${stream}": { state, version } }`
+      : `${whyIgnored}; convert the state of a snapshot of ${lowest}, and give it the update's foldVersion`;
+  const detail = `the update needs version ${version + 1} of "${stream}", which was trimmed; ${remedy}`;
   return new RefusedError({ ...problem, detail, stream });
 }
 

@@ -128,12 +128,14 @@ export async function appendedResult<State>(
 function withStates<State>(summary: UpdateSummary, folds: Folds<State>, foldPending: () => void): UpdateResult<State> {
   const byStream = <T>(pick: (fold: Fold<State>) => T): Record<string, T> =>
     Object.fromEntries(folds.all.map((fold) => [fold.stream, pick(fold)]));
+  const { foldVersion } = folds.folding;
+  const ofFold = foldVersion === undefined ? {} : { foldVersion };
   let outcome: Pick<UpdateResult<State>, 'states' | 'snapshots'> | RlogError | undefined;
   const folded = (): Exclude<typeof outcome, RlogError | undefined> => {
     try {
       if (outcome === undefined) {
         foldPending();
-        const snapshots = byStream(({ state, version, token }) => ({ state, version, token }));
+        const snapshots = byStream(({ state, version, token }) => ({ state, version, token, ...ofFold }));
         outcome = { states: byStream(({ state }) => state), snapshots };
       }
     } catch (cause) {

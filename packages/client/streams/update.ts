@@ -30,7 +30,7 @@ import { type Awaitable, isThenable } from '../values/awaitable';
 import { type Decision, decisionOf, isUpdateOf } from './decision';
 import { type Bounds, type Folding, Folds } from './folds';
 import { OwnConflicts } from './own-conflicts';
-import { type Start, snapshotsIn } from './snapshot';
+import { type FoldVersion, type Start, snapshotsIn } from './snapshot';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from './stream-log';
 import type { StreamTurns, Turn } from './stream-turns';
 import { appendedResult, resultOf, type UpdateResult, unfoldedResult } from './update-result';
@@ -48,6 +48,12 @@ export interface UpdateOptions<State, Streams extends readonly string[], Read = 
    * only the entries after its version are read.
    */
   readonly start?: Start<State> | undefined;
+  /**
+   * The version of `initial` and `evolve`. Change it whenever they would compute another state from the same
+   * entries. The result's snapshots carry it. A snapshot in `start` with another `foldVersion`, or with none,
+   * is ignored, and its stream is read from the first entry.
+   */
+  readonly foldVersion?: FoldVersion | undefined;
   /** Returns the state of a stream before its first entry. */
   readonly initial: (stream: string) => Awaitable<State>;
   /** Returns the state of a stream after one more entry. */
@@ -91,6 +97,7 @@ type Options<State> = UpdateOptions<State, readonly string[]>;
 const UPDATE: Names<Options<unknown>> = {
   streams: true,
   start: true,
+  foldVersion: true,
   initial: true,
   evolve: true,
   decide: true,
@@ -152,7 +159,7 @@ export class Update<State> {
     private readonly options: Options<State>,
     private readonly codec: Codec = TEXT,
   ) {
-    const { streams, start, initial, evolve, decide, id, attempts } = checked('update', options, UPDATE);
+    const { streams, start, foldVersion, initial, evolve, decide, id, attempts } = checked('update', options, UPDATE);
     checkFunctions({ initial, evolve, decide });
     checkCounts({ attempts });
     if (!Array.isArray(streams) || streams.length === 0 || new Set(streams).size < streams.length)
@@ -161,10 +168,10 @@ export class Update<State> {
     this.id = id ?? `u_${randomName()}`;
     this.mayBeStored = id !== undefined;
     this.ownConflicts = new OwnConflicts(log);
-    const snapshots = snapshotsIn(start ?? {}, streams);
     this.folding = {
       streams,
-      snapshots,
+      snapshots: snapshotsIn(start ?? {}, streams, foldVersion),
+      foldVersion,
       keepsStates: 'start' in options,
       initial,
       evolve,
@@ -267,7 +274,7 @@ export class Update<State> {
     // If the entry was trimmed, its stream is unknown. It then counts as this update's only if a snapshot has
     // let the reads skip entries. Otherwise it cannot be in one of `streams`, because the read of that stream
     // would have failed at the trimmed entry.
-    const mayBeInSnapshot = [...snapshots.values()].some(({ version }) => version > 0);
+    const mayBeInSnapshot = [...snapshots.usable.values()].some(({ version }) => version > 0);
     // A generated id cannot belong to another append.
     const isCertain = isErasedRetry || this.options.id === undefined;
     if (found === null || (found === 'foreign' && !isCertain)) return false;

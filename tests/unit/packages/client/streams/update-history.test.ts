@@ -95,3 +95,40 @@ test('after a trim, an update needs a snapshot that reaches the retained entries
   expect(await adding('old', { start })).toMatchObject({ states: { old: 3 }, versions: { old: 3 } });
   expect(await adding('old', { start: { old: { state: 2, version: 2 } } })).toMatchObject({ states: { old: 4 } });
 });
+
+describe('foldVersion', () => {
+  const inCents = { evolve: (sum, { message }) => sum + 100 * Number(message) };
+
+  test.each([
+    [undefined, 2],
+    [1, 2],
+    ['euros', 'cents'],
+    [1, undefined],
+  ])('a snapshot of the fold %s is ignored by the fold %s', async (old, foldVersion) => {
+    const stream = `fold-${old}-${foldVersion}`;
+    const { snapshots: start } = await adding(stream, { foldVersion: old });
+    const { snapshots } = await adding(stream, { ...inCents, start, foldVersion });
+    expect(snapshots[stream]).toEqual({ state: 200, version: 2, token: expect.any(String), foldVersion });
+  });
+
+  test('after a trim, only a snapshot of the same fold serves, and the error names the other fold', async () => {
+    const { snapshots, receipt } = await adding('seats', { foldVersion: 1 });
+    await log.call('POST', '/log/trim', { before: receipt.last + 1 });
+    const from = (changes) =>
+      adding('seats', { ...inCents, foldVersion: 2, start: { seats: { ...snapshots.seats, ...changes } } });
+    for (const [foldVersion, cause] of [
+      [1, 'has foldVersion 1, and the update has foldVersion 2; convert the state'],
+      [null, 'has no foldVersion, and the update has foldVersion 2; convert the state'],
+    ])
+      await expect(from({ foldVersion })).rejects.toMatchObject({
+        kind: 'trimmed',
+        stored: false,
+        message: expect.stringContaining(`which was trimmed; its snapshot was ignored because it ${cause}`),
+      });
+    expect(await from({ state: 100, foldVersion: '2' })).toMatchObject({ states: { seats: 200 } });
+  });
+
+  test.each([null, '', 1.5, Number.NaN, {}])('%p is refused', (foldVersion) =>
+    expect(adding('unused', { foldVersion })).rejects.toThrow('foldVersion must be a whole number or a text'),
+  );
+});
