@@ -293,7 +293,7 @@ function problemIn(text: string): Partial<Problem> {
  * - `other-input`: the position was reached with other values of `stream`, `prefix` or `types`, or a
  *   rollback has skipped entries of the input.
  * - `stop-timeout`: a batch outlasted `stopTimeoutMs`, and may be handled again.
- * - `handler-timeout`: the handler outlasted `handlerTimeoutMs`.
+ * - `handler-timeout`: the handler or another callback outlasted `handlerTimeoutMs`.
  */
 export type ConsumerFailure =
   | 'fenced'

@@ -65,7 +65,7 @@ export type ConsumeArguments<Handle, Retry = RetryOptions> =
 /** The argument with which `Job.reach` forgets the progress so far. */
 const UNKNOWN_PROGRESS = -1;
 
-const CONSUME: Names<ConsumeOptions> = {
+export const CONSUME: Names<ConsumeOptions> = {
   ...RUN,
   from: true,
   attempts: true,

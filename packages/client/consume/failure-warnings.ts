@@ -14,6 +14,7 @@ const WARNING_INTERVAL_MS = 10_000;
 const ERROR_LENGTH_MAX = 500;
 
 export interface Failure {
+  /** The handler's entries. The list is empty if a subscription's `after` or `onProgress` has failed. */
   readonly entries: readonly Entry[];
   readonly error: unknown;
   /** The consumer's next action, such as "scheduled a retry". The warning may come seconds later. */
@@ -77,7 +78,8 @@ export class FailureWarnings {
     const input = first === last ? `entry ${first}` : `the entries ${first} to ${last}`;
     const others = unreported.count > 1 ? ` (the latest of ${unreported.count} new failures)` : '';
     const where = stream === undefined ? '' : ` in stream "${stream}"`;
-    this.warn(`has failed${where} on ${input} and ${sequel}${others}: ${lineOf(error)}`);
+    const what = first === undefined ? 'to load or store its token' : `on ${input}`;
+    this.warn(`has failed${where} ${what} and ${sequel}${others}: ${lineOf(error)}`);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Warns of a handler that takes long, or fails it after `handlerTimeoutMs`. */
+/** Warns of a handler or another callback that takes long, or fails it after `handlerTimeoutMs`. */
 import { ConsumerError, subjectOf } from '../errors';
 import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
@@ -15,7 +15,9 @@ interface HandlerCall {
   /** The consumer's name, or '' for a subscription. */
   readonly name: string;
   /** The seq of the first entry that the handler gets. */
-  readonly seq: number | undefined;
+  readonly seq?: number | undefined;
+  /** The name of the option, if the callback is not the handler. */
+  readonly callback?: 'park' | 'onProgress' | 'after';
   /** When this signal aborts, the signal that the handler has received aborts too. */
   readonly failed: AbortSignal;
   /**
@@ -31,13 +33,14 @@ interface HandlerCall {
  */
 export async function watched<Result>(
   handle: (signal: AbortSignal) => Result,
-  { name, seq, failed, isLast = false }: HandlerCall,
+  { name, seq, callback, failed, isLast = false }: HandlerCall,
   options: RunOptions,
 ): Promise<Awaited<Result>> {
   const { handlerTimeoutMs: limitMs } = options;
   const isLimited = limitMs !== undefined && limitMs < TIMER_MS_MAX;
   const own = new AbortController();
-  const late = (ms: number): string => `has been handling the batch from entry ${seq} for ${ms} ms`;
+  const work = callback === undefined ? `handling the batch from entry ${seq}` : `waiting for its callback ${callback}`;
+  const late = (ms: number): string => `has been ${work} for ${ms} ms`;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const overdue = new Promise<never>((_, reject) => {
     const expire = (): void => {

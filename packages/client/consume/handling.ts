@@ -31,6 +31,7 @@ import { ConcurrentCalls, type Produced } from './concurrent-calls';
 import { areSeveral, type Conflict, isFinal, type Refusal, refusalOf } from './conflicts';
 import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './consumer-run';
 import type { FailureWarnings } from './failure-warnings';
+import { watched } from './handler-watch';
 import { digestOf, isWholeLog } from './input';
 import { type RunOptions, warn, warnQuietly } from './run-options';
 import type { Step } from './steps';
@@ -362,7 +363,9 @@ export class Handling {
     const parkers = /^parked\.([\w.]+)-/.exec(entries[0]?.id ?? '')?.[1]?.split('.') ?? [];
     const hasParkedBefore = parkers.includes(digestOf(name));
     const mustSkip = hasParkedBefore && (isWholeLog(this.options) || parkers.length === PARKERS_MAX);
-    const lines = mustSkip ? null : this.linesOf(await retry?.park?.(entries, error), 'park');
+    const call = { name, callback: 'park', failed: this.signals.failed } as const;
+    const park = (): HandlerOutput<NewEntry> => retry?.park?.(entries, error);
+    const lines = mustSkip ? null : this.linesOf(await watched(park, call, this.options), 'park');
     if (typeof lines === 'string') return lines;
     if (lines === null || (hasParkedBefore && contentOf(lines) === contentOf(entries))) {
       warn(name, this.options, `passes over entry ${entries[0]?.seq}, which it has parked and which has failed again`);

@@ -1,8 +1,8 @@
 /**
  * Implements what `Consumer` and `Subscription` have in common: `done`, `stop()`, `status` and `caughtUp()`.
  *
- * A job lasts as long as its consumer or subscription. A standby consumer can have several runs
- * (consumer-run.ts) within one job.
+ * A job lasts as long as its consumer or subscription. A standby consumer, and a subscription that loads its
+ * token, can have several runs (consumer-run.ts) within one job.
  */
 import { AbortedError, ConsumerError, subjectOf } from '../errors';
 import { checked, type Names } from '../options';
@@ -48,6 +48,8 @@ export class Job {
   private reached = -1;
   /** The `other-history` error that `caughtUp` has met. `done` rejects with it, unless the work fails too. */
   private failure: ConsumerError | null = null;
+  /** The number of calls of `resume`. */
+  private resumptions = 0;
   private readonly waiters = new Set<Waiter>();
 
   constructor(private readonly parts: JobParts) {
@@ -99,6 +101,13 @@ export class Job {
     for (const waiter of this.waiters) if (waiter.seq <= seq && this.waiters.delete(waiter)) waiter.resolve();
   }
 
+  /** Forgets the progress, because the job continues from another position, whose resume token is given. */
+  resume(token: string | undefined): void {
+    this.token = token;
+    this.reached = -1;
+    this.resumptions += 1;
+  }
+
   async caughtUp(options: CallOptions): Promise<void> {
     const { log, name } = this.parts;
     checked('caughtUp', options, CAUGHT_UP);
@@ -112,7 +121,8 @@ export class Job {
     this.tracker.outages.observe(asking.signal);
     if (this.stopping.aborted) asking.abort();
     const unwatch = whenAborted(this.stopping, () => asking.abort());
-    const wait = async (): Promise<void> => {
+    const stopped = (): AbortedError => new AbortedError(`${subjectOf(name)} was stopped before it caught up`, false);
+    const untilReached = async (): Promise<void> => {
       waiter.seq = await this.inputEnd(asking.signal);
       if (this.reached >= waiter.seq) return;
       this.onWaiter();
@@ -120,8 +130,15 @@ export class Job {
       // `reach` removes a waiter that it wakes. If the waiter is still there, the job is ending, and its last
       // batch may yet reach the seq.
       if (this.waiters.has(waiter)) await this.done;
-      if (this.waiters.has(waiter) && this.reached < waiter.seq)
-        throw new AbortedError(`${subjectOf(name)} was stopped before it caught up`, false);
+      if (this.waiters.has(waiter) && this.reached < waiter.seq) throw stopped();
+    };
+    const wait = async (): Promise<void> => {
+      const { resumptions } = this;
+      await untilReached();
+      // A position that was loaded meanwhile may belong to another log, so its seq alone proves nothing.
+      if (this.resumptions === resumptions || Number.isFinite(await this.inputEnd(asking.signal))) return;
+      await this.done;
+      throw stopped();
     };
     this.waiters.add(waiter);
     try {

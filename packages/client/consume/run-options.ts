@@ -33,8 +33,9 @@ export interface RunOptions extends Input {
    */
   readonly batchSize?: number | undefined;
   /**
-   * The time limit for one call of the handler, in milliseconds. A call that takes longer counts as failed,
-   * and its `signal` aborts. By default there is no limit, but a warning after a minute.
+   * The time limit for one call of the handler, `park`, `onProgress` or `after`, in milliseconds. A call that
+   * takes longer counts as failed, and a handler's `signal` aborts. By default there is no limit, but a
+   * warning after a minute.
    */
   readonly handlerTimeoutMs?: number | undefined;
   /**

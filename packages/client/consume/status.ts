@@ -9,7 +9,7 @@ import { Outages } from '../transport/outages';
  * - `standby`: another instance is active.
  * - `idle`: it waits for input, which may be a backlog that has not arrived yet.
  * - `handling`: the handler or `onProgress` is running, or a batch is being committed.
- * - `retrying`: the handler has failed on entries that are not handled yet.
+ * - `retrying`: a callback has failed, and no retry has succeeded yet.
  * - `disconnected`: the log does not answer, or the node receives no entries. This state is reported in place
  *   of those above.
  * - `stopped`: `done` has resolved.
@@ -96,6 +96,8 @@ export class Activity {
 export class StatusTracker {
   readonly outages: Outages = new Outages(() => this.update());
   private phase: 'starting' | 'standby' | Activity = 'starting';
+  /** The failure of a subscription's earlier run, which outlasts that run's `Activity`. */
+  private retry: Condition | null = null;
   private outcome: Condition | null = null;
   private state: ConsumerState = 'starting';
   private sinceMs = Date.now();
@@ -114,6 +116,16 @@ export class StatusTracker {
     this.update();
   }
 
+  recordRetry(error: unknown): void {
+    this.retry = { state: 'retrying', error, sinceMs: this.retry?.sinceMs ?? Date.now() };
+    this.update();
+  }
+
+  endRetries(): void {
+    this.retry = null;
+    this.update();
+  }
+
   end(outcome: Condition): void {
     this.outcome = outcome;
     this.update();
@@ -124,6 +136,7 @@ export class StatusTracker {
     if (outcome !== null) return outcome;
     const { cause, hasAnswer } = this.outages;
     if (cause !== undefined) return { state: 'disconnected', error: cause };
+    if (this.retry !== null) return this.retry;
     if (typeof phase === 'string') return { state: phase };
     // A subscription that was given its position begins to work without having asked any node.
     return hasAnswer ? phase.condition : { state: 'starting' };

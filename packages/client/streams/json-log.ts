@@ -6,15 +6,23 @@ import type { BulkReceipt, Entry, Receipt } from '../answers';
 import { copyOfOptions } from '../append/arguments';
 import type { CheckLine } from '../append/check-lines';
 import type { AppendOptions, BulkOptions, NewEntry } from '../append/pending-append';
-import type { ConsumeArguments, ConsumeOptions, Consumer } from '../consume/consumer';
+import { CONSUME, type ConsumeOptions, type Consumer } from '../consume/consumer';
 import { checkRetry, type Handler, type HandlerOutput, outputOf, type RetryOptions } from '../consume/handling';
-import type { SubscribeArguments, SubscribeOptions, Subscriber, Subscription } from '../consume/subscription';
-import { checkFunctions } from '../options';
+import { warn } from '../consume/run-options';
+import {
+  NOT_CALLED,
+  SUBSCRIBE,
+  type SubscribeOptions,
+  type Subscriber,
+  type Subscription,
+} from '../consume/subscription';
+import { checked, checkFunctions } from '../options';
 import { onAbandon } from '../read/abandon';
 import type { ReadOptions } from '../read/read';
 import type { FilteredTailOptions, TailEvent, TailProgress, UnfilteredTailOptions } from '../read/tail';
 import type { InStream, OfStreams, OfTypes, Selected } from '../selected';
-import { isThenable, mapInOrder } from '../values/awaitable';
+import { type Awaitable, isThenable, mapInOrder } from '../values/awaitable';
+import { batchCheckOf, CHECK, type CheckOptions } from '../values/batch-check';
 import type { CallOrder } from '../values/call-order';
 import type { JsonEntry, NewJsonEntry, ValueCodec } from '../values/value-codec';
 import type { Codec, UpdateOptions } from './update';
@@ -53,6 +61,11 @@ export type NewEvent<Events> = {
 export type EventArguments<Events> = {
   [Type in Types<Events>]: [value: Events[Type], options: AppendOptions & { readonly type: Type }];
 }[Types<Events>];
+
+/** The arguments of a view's `subscribe`, and those of its `consume` after the name. */
+type WorkerArguments<Options, Handle> = [handler: Handle] | [options: Options & CheckOptions, handler: Handle];
+
+type Decode = (entries: readonly Entry[]) => Awaitable<readonly Entry[]>;
 
 /** The methods of the client that a view uses. */
 export interface TextLog {
@@ -157,62 +170,72 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
    */
   consume<const Type extends string = string>(
     name: string,
-    options: ConsumeOptions<RetryOptions<Read & InStream, Line>> & OfStreams & OfTypes<Read, Type>,
+    options: ConsumeOptions<RetryOptions<Read & InStream, Line>> & CheckOptions & OfStreams & OfTypes<Read, Type>,
     handler: Handler<Selected<Read, Type> & InStream, Line | NewEntry>,
   ): Consumer;
   consume<const Type extends string = string>(
     name: string,
-    options: ConsumeOptions<RetryOptions<Read, Line>> & OfTypes<Read, Type>,
+    options: ConsumeOptions<RetryOptions<Read, Line>> & CheckOptions & OfTypes<Read, Type>,
     handler: Handler<Selected<Read, Type>, Line | NewEntry>,
   ): Consumer;
   consume(name: string, ...rest: [handler: Handler<Read, Line | NewEntry>]): Consumer;
   consume(
     name: string,
-    ...rest: ConsumeArguments<Handler<never, Line | NewEntry>, RetryOptions<never, Line>>
+    ...rest: WorkerArguments<ConsumeOptions<RetryOptions<never, Line>>, Handler<never, Line | NewEntry>>
   ): Consumer {
-    const [options, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
+    const [all, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
+    const { checkValues, skipSeqs, ...options } = checked<typeof all>('consume', all, { ...CONSUME, ...CHECK });
     const given = options as ConsumeOptions;
-    const park = options?.retry?.park;
+    const decode = batchCheckOf(this.codec, { checkValues, skipSeqs }, (text) => warn(name, given, text));
+    const park = options.retry?.park;
     // The client gets only the wrapper around `park`, so the caller's own `park` has to be validated here.
     if (park !== undefined) checkRetry(given.retry as RetryOptions);
+    // `park` gets every entry, also one that is invalid or has a type that a strict view does not know.
+    const takesUnknown = true;
+    const decodeAll: Decode = (entries) => mapInOrder(entries, (entry) => this.codec.decode(entry, takesUnknown));
     const withWrappedPark = park && {
       ...given,
-      retry: { ...given.retry, park: this.onValues(park, 'park', { takesUnknown: true }) },
+      retry: { ...given.retry, park: this.onValues(park, 'park', decodeAll) },
     };
-    return this.client.consume(name, withWrappedPark ?? given, this.onValues(handler, 'a handler'));
+    return this.client.consume(name, withWrappedPark ?? given, this.onValues(handler, 'a handler', decode));
   }
 
   /** Starts a subscription whose handler gets entries with a `value`. See `RlogClient.subscribe`. */
   subscribe<const Type extends string = string>(
-    options: SubscribeOptions & OfStreams & OfTypes<Read, Type>,
+    options: SubscribeOptions & CheckOptions & OfStreams & OfTypes<Read, Type>,
     handler: Subscriber<Selected<Read, Type> & InStream>,
   ): Subscription;
   subscribe<const Type extends string = string>(
-    options: SubscribeOptions & OfTypes<Read, Type>,
+    options: SubscribeOptions & CheckOptions & OfTypes<Read, Type>,
     handler: Subscriber<Selected<Read, Type>>,
   ): Subscription;
   subscribe(handler: Subscriber<Read>): Subscription;
-  subscribe(...rest: SubscribeArguments<Subscriber<never>>): Subscription {
-    const [options, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
+  subscribe(...rest: WorkerArguments<SubscribeOptions, Subscriber<never>>): Subscription {
+    const [all, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
-    return this.client.subscribe(options, async (entries, context) => handler(await this.decoded(entries), context));
+    const { checkValues, skipSeqs, ...options } = checked<typeof all>('subscribe', all, { ...SUBSCRIBE, ...CHECK });
+    const decode = batchCheckOf(this.codec, { checkValues, skipSeqs }, (text) => warn('', options, text));
+    return this.client.subscribe(options, async (entries, context) => {
+      const decoded = await decode(entries);
+      return decoded.length === 0 ? NOT_CALLED : handler(decoded as never[], context);
+    });
   }
 
   /**
    * Wraps a callback that works with values, so that the client can call it with messages. A line that the
    * callback returns may have a `message` instead of a `value`.
    * @param name the callback's name in error messages
-   * @param takesUnknown whether the callback also gets entries of a type that the view does not know.
-   * Otherwise a strict view throws at such an entry.
+   * @param decode returns the entries that the callback gets. If there are none, the callback is not called.
    */
   private onValues<Context>(
     callback: (entries: readonly never[], context: Context) => HandlerOutput<Line | NewEntry>,
     name: string,
-    { takesUnknown = false }: { readonly takesUnknown?: boolean } = {},
+    decode: Decode,
   ): (entries: readonly Entry[], context: Context) => HandlerOutput<NewEntry> {
     return async (entries, context) => {
-      const output = await callback(await this.decoded(entries, takesUnknown), context);
+      const decoded = await decode(entries);
+      const output = decoded.length === 0 ? [] : await callback(decoded as never[], context);
       const takesText = true;
       return this.codec.encode(outputOf<Line | NewEntry>(output, name), takesText);
     };
@@ -247,9 +270,5 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
         yield { ...event, entry: (isThenable(entry) ? await entry : entry) as unknown as Read };
       }
     }
-  }
-
-  private async decoded(entries: readonly Entry[], takesUnknown = false): Promise<never[]> {
-    return (await mapInOrder(entries, (entry) => this.codec.decode(entry, takesUnknown))) as never[];
   }
 }
