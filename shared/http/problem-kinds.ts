@@ -151,7 +151,8 @@ export const PROBLEM_KINDS = {
     status: 409,
     title: 'The id belongs to another message',
     meaning: 'The log has an entry with this id and a different message, stream, type or position.',
-    remedy: 'With "removed", that entry was erased or trimmed: drop a retry. Otherwise give a new message a new id.',
+    remedy:
+      'Drop a retry, even if it differs from its first attempt, because that attempt was stored. Give only a different request a new id. With "removed", the entry was erased or trimmed since.',
   },
   idsKnown: {
     name: 'ids-known',

@@ -28,7 +28,8 @@ const TOO_LARGE = 'Raise MAX_MESSAGE_BYTES and the limit of any proxy, or remove
  * the id was trimmed or erased.
  */
 const ID_CONFLICT = {
-  export: 'To add that entry, give it another "id" in the input and run the import again.',
+  export:
+    'If the log has the same event in another form, remove its line from the input. Only if it is a different event, give it another "id". Then run the import again.',
   field:
     'If the input uses the id twice, correct it and run the import again. If an earlier import stored this event, use the same field options; if the id is from another source, import the events from this one on with a new --id-prefix.',
   hash: 'An earlier import stored this event with another stream or type. Use the same field options and --resume to continue it, or a new --id-prefix to store all events again, also erased ones.',

@@ -136,16 +136,23 @@ function idsKnown(lines: readonly number[], idsFrom: number | undefined): Proble
   return { kind: PROBLEM_KINDS.idsExpired, detail, members: { lines, idsFrom, ...MAYBE_STORED_BEFORE } };
 }
 
+/**
+ * A retry can differ from its first attempt, for example if a newer release of the writer sends it. With a
+ * new id, that request would take effect twice.
+ */
+const ID_ADVICE =
+  'if this repeats an earlier request, that one is stored, so do not send it again; only if it is a different request, give it a new id';
+
 function idsConflict(lines: readonly number[]): Problem {
-  const detail =
+  const conflict =
     lines.length === 1
-      ? 'the id of 1 line belongs to another message; to append a new message, give it a new id'
-      : `the ids of ${lines.length} lines belong to other messages; to append new messages, give them new ids`;
-  return { kind: PROBLEM_KINDS.idConflict, detail, members: { lines } };
+      ? 'the id of 1 line belongs to another message'
+      : `the ids of ${lines.length} lines belong to other messages`;
+  return { kind: PROBLEM_KINDS.idConflict, detail: `${conflict}; ${ID_ADVICE}`, members: { lines } };
 }
 
 function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
-  const detail = `entry ${seq} has this id and a different message, stream, type or position; to append a new message, give it a new id`;
+  const detail = `entry ${seq} has this id and a different message, stream, type or position; ${ID_ADVICE}`;
   return { kind: PROBLEM_KINDS.idConflict, detail, members: { seq } };
 }
 

@@ -127,9 +127,10 @@ describe('an append', () => {
   it.each([
     ['append', (id) => log.append('new', { id })],
     ['appendMany', (id) => log.appendMany([{ id, message: 'new' }])],
-  ])('by %s with the id of another message is stored with a new id', async (_, append) => {
+  ])('by %s with the id of another message needs a new id only if it is no retry', async (_, append) => {
     await log.append('old', { id: 'taken' });
-    await advised(append('taken'), 'give it a new id');
+    await advised(append('taken'), 'if this repeats an earlier request, that one is stored, so do not send it again');
+    await advised(append('taken'), 'only if it is a different request, give it a new id');
     await append('free');
     expect(await read({})).toEqual(['old', 'new']);
   });

@@ -27,7 +27,9 @@ describe('the advice for an id that the log has with other content', () => {
   it('adds an exported entry under another id', async () => {
     await log.append('old', { id: 'b' });
     const input = (id) => ndjson({ id: 'a', message: 'a' }, { id, message: 'b' });
-    expect(await imported(input('b'))).toMatchObject(refusal(/line 2: .*give it another "id" in the input/));
+    expect(await imported(input('b'))).toMatchObject(
+      refusal(/line 2: .*Only if it is a different event, give it another "id"/),
+    );
     expect(await imported(input('c'))).toMatchObject({ code: 0 });
     expect(await messages()).toEqual(['old', 'a', 'b']);
   });
