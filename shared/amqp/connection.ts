@@ -13,12 +13,10 @@
 import { type Connection, connect } from 'amqplib/callback_api';
 import { type BrokerAccess, Hold, type HoldRequest } from './amqp10/hold';
 import { AmqpError, amqpErrorOf, describeUrl } from './error';
-import { credentialsOf, keepReasonOfClose } from './handshake';
 import { limitHeaderDepth } from './header-depth';
 
-// These calls patch amqplib for the whole process. The first keeps the broker's reason for refusing a
-// connection. The second replaces headers that are undecodable or nested too deeply with a marker.
-keepReasonOfClose();
+// This call patches amqplib for the whole process. The patch replaces headers that are undecodable or nested
+// too deeply with a marker.
 limitHeaderDepth();
 
 interface ConnectOptions extends BrokerAccess {
@@ -191,7 +189,6 @@ function dial(
     timeout: options.timeoutMs,
     noDelay: true,
     clientProperties: { connection_name: options.name },
-    credentials: credentialsOf(options.url),
     signal,
     ...(options.ca === null ? {} : { ca: options.ca }),
   };

@@ -77,9 +77,11 @@ const CODE_OF_REPLY: Readonly<Record<number, AmqpErrorCode>> = {
  */
 export function amqpErrorOf(cause: unknown, { what, on }: { what: string; on: MetOn }): AmqpError {
   if (cause instanceof AmqpError) return cause;
-  const said = cause instanceof Error ? cause.message : String(cause);
+  const text = cause instanceof Error ? cause.message : String(cause);
+  // If the broker refuses a connection, amqplib quotes its reason after the names of the frames.
+  const said = (on === 'connecting' ? / with message "(.*)"$/s.exec(text)?.[1] : undefined) ?? text;
   const mismatch = mismatchOf(said);
-  const code = mismatch === null ? codeOf(cause, said, on) : 'mismatch';
+  const code = mismatch === null ? codeOf(cause, text, on) : 'mismatch';
   const blastRadius = on === 'channel' ? 'channel' : 'connection';
   const message = mismatch ?? `${what}: ${withoutCredentials(said)}${remedyOf(said)}`;
   return new AmqpError(message, { code, blastRadius, cause });

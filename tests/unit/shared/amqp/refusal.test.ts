@@ -16,6 +16,13 @@ describe('what RabbitMQ says when it refuses', () => {
     expect(remedyOf(said)).toContain(remedy);
   });
 
+  it('a refused connection is told in the words of the broker alone', () => {
+    const said = 'NOT_ALLOWED - vhost nope not found';
+    const text = `Expected ConnectionOpenOk; got <ConnectionClose channel:0>: 530 (NOT-ALLOWED) with message "${said}"`;
+    const error = amqpErrorOf(Object.assign(new Error(text), { code: 530 }), { what: 'x', on: 'connecting' });
+    expect(error).toMatchObject({ code: 'denied', message: `x: ${said}${remedyOf(said)}` });
+  });
+
   it('any other text is told as it is', () => {
     expect(remedyOf('Unexpected close')).toBe('');
   });
