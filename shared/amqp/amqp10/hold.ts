@@ -9,7 +9,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Connection, EventContext, Receiver } from 'rhea';
 import { AmqpError, amqpErrorOf, describeUrl } from '../error';
-import { credentialsOf } from '../handshake';
+import { credentialsOf } from './credentials';
 import { loadRhea } from './rhea';
 
 /** The broker must deliver the messages within this time, which includes the opening of the connection. */

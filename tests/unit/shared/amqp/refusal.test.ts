@@ -1,5 +1,5 @@
+import { credentialsOf } from '#amqp/amqp10/credentials';
 import { amqpErrorOf } from '#amqp/error';
-import { credentialsOf } from '#amqp/handshake';
 import { isConnectionLimit, remedyOf, sizeLimitIn } from '#amqp/refusal';
 
 describe('what RabbitMQ says when it refuses', () => {
