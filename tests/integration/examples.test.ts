@@ -3,7 +3,7 @@
  * `replicated-log/testing`, and this file an example of how to use it.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -13,6 +13,7 @@ import type { Page } from 'playwright-core';
 import { RlogClient } from 'replicated-log';
 import { startLog, type TestLog } from 'replicated-log/testing';
 import { beyondCi } from '#tests/support/ci-sample';
+import { needing } from '#tests/support/requirements';
 import { launchBrowser, testInBrowser } from '../support/browser';
 import { eventually } from '../support/eventually';
 import { brokerUrl } from '../support/real/cluster';
@@ -98,6 +99,16 @@ it("the README's program appends to a stream and reads it, on every run", async 
   };
   expect(await run()).toBe('1 { price: 250 }\n');
   expect(await run()).toBe('1 { price: 250 }\n2 { price: 250 }\n');
+});
+
+needing('bash, curl and the script of util-linux')("the README's POST is listed by its GET", async () => {
+  const commands = readFileSync(join(ROOT, 'README.md'), 'utf8').match(/(?<=^\$ )curl .*/gm);
+  const [receipt, list] = commands.map((command) => {
+    const line = command.replace(/localhost:800(\d)/, (_, node) => log.urls[node]);
+    return JSON.parse(execFileSync('bash', ['-c', line], { encoding: 'utf8' }));
+  });
+  expect(receipt.acks).toHaveLength(3);
+  expect(list).toContainEqual(expect.objectContaining({ id: receipt.id, message: receipt.message }));
 });
 
 it('the outbox brings each order into the log once, though its relay dies and repeats', async () => {

@@ -1,27 +1,29 @@
-/** The transcripts of README.md and docs/install.md, in a fresh clone: a step of the demo, and a first append. */
+/** The transcripts of README.md and docs/install.md: each page's first append, on an empty log in a fresh clone. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROOT } from '../build';
 import { cloned } from './clone';
 import { removeVolume, startCluster, untilAllVote } from './cluster';
-import { run, transcribe } from './terminal';
+import { replay } from './replay';
+import { run } from './terminal';
 
-/** Through a pipe, because Windows PowerShell removes double quotes from arguments. */
-const APPEND = `echo '{"message": "hello", "w": 3}' | curl -s -H 'Content-Type: application/json' -d '@-' localhost:8000/messages`;
+/** The command of docs/install.md uses a pipe, because Windows PowerShell removes double quotes from arguments. */
+const MARKS = { 'README.md': 'post-and-get', 'docs/install.md': 'first-append' };
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
 export async function readme(home: string): Promise<Record<string, string>> {
   const place = await cloned(home);
-  const played = await run(place, 'npm run -s demo -- blocking');
-  const demo = /^ {2}> .*?(?=\n\n)/ms.exec(played)?.[0].replace(/^ {2}/gm, '');
-  if (demo === undefined || !played.includes('steps passed')) throw new Error('the demo failed');
-  const cluster = await startCluster(place);
-  try {
-    await untilAllVote();
-    const text = await transcribe(place, async (terminal) => {
-      await terminal.type(APPEND);
-      await terminal.type('curl -s localhost:8002/messages');
-    });
-    return { demo, 'first-append': text };
-  } finally {
-    await cluster.stop();
-    await removeVolume(place, cluster);
+  const made: Record<string, string> = {};
+  for (const [file, mark] of Object.entries(MARKS)) {
+    const cluster = await startCluster(place);
+    try {
+      await untilAllVote();
+      Object.assign(made, await replay(place, readFileSync(join(ROOT, file), 'utf8'), [mark]));
+    } finally {
+      await cluster.stop();
+      await removeVolume(place, cluster);
+    }
+    await run(place, 'rm -r data');
   }
+  return made;
 }
