@@ -81,11 +81,7 @@ function unless(code) {
 async function synced(path, flags, text) {
   // Windows cannot sync a folder.
   if (text === undefined && process.platform === 'win32') return;
-  const file = await open(path, flags, 0o600);
-  try {
-    if (text !== undefined) await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, flags, 0o600);
+  if (text !== undefined) await file.writeFile(text);
+  await file.sync();
 }

@@ -3,7 +3,6 @@
  */
 import pg from 'pg';
 import { RlogClient } from 'replicated-log';
-import { checked } from './checked.mjs';
 
 /** Returns a schema for an event with this amount. A schema of Zod or Valibot would also do. */
 const withCents = (field) => (value) => {
@@ -13,8 +12,10 @@ const withCents = (field) => (value) => {
 const schemas = { added: withCents('price'), paid: withCents('total'), forgotten: (value) => value };
 
 const urls = (process.env.RLOG_URL ?? 'http://127.0.0.1:8000').split(',');
-// An unknown type still stops `evolve`, but unlike a strict view, it lets an operator skip that entry.
-export const log = new RlogClient({ urls }).events(schemas, { strict: false });
+// Unlike a strict view, this one lets the service pass over a listed event of an unknown type.
+export const log = new RlogClient({ urls, retryMs: Infinity }).events(schemas, { strict: false });
+/** The seqs of the invalid events that an operator has decided to do without. */
+export const skipSeqs = process.env.SKIP_SEQS?.match(/[^\s,]+/g)?.map(Number) ?? [];
 
 export const db = new pg.Pool({
   connectionString: process.env.DATABASE_URL,
@@ -28,11 +29,10 @@ db.on('error', () => undefined).on('connect', (client) => client.on('error', () 
 
 export const initial = () => ({ items: 0, total: 0, paid: false });
 
-export function evolve(order, entry) {
+export function evolve(order, { type, value }) {
   // An operator appends this event after erasing the order (docs/operations/erasure.md). The row stays,
   // because the service needs its version.
-  if (entry.type === 'forgotten') return { ...initial(), forgotten: true };
-  if (checked([entry]).length === 0) return order;
-  if (entry.type === 'paid') return { ...order, paid: true };
-  return { ...order, items: order.items + 1, total: order.total + entry.value.price };
+  if (type === 'forgotten') return { ...initial(), forgotten: true };
+  if (type === 'paid') return { ...order, paid: true };
+  return { ...order, items: order.items + 1, total: order.total + value.price };
 }

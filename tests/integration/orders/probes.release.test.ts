@@ -12,16 +12,17 @@ async function startDatabase() {
   return postgres;
 }
 
-/** Starts a replica, and returns a function that waits until `/readyz` gives the expected answer. */
+/** Starts a replica. `untilReadiness` waits until `/readyz` gives the expected answer. */
 function startReplica(cluster, postgres) {
   const env = { RLOG_URL: cluster.master.url, DATABASE_URL: postgres.url };
   const replica = RealProcess.start({ name: 'replica', dist: EXAMPLE, script: 'projection.mjs', env });
   cluster.processes.push(replica);
-  return (expected) =>
+  const untilReadiness = (expected) =>
     eventually(`/readyz answers ${expected.status}`, async () => {
       const response = await fetch(`${replica.said.stdout.trim()}/readyz`);
       expect({ status: response.status, ...(await response.json()) }).toMatchObject(expected);
     });
+  return { replica, untilReadiness };
 }
 
 testWithPostgres(
@@ -31,7 +32,7 @@ testWithPostgres(
     await new RlogClient({ urls: [url] }).append('{"price":1}', { stream: 'order-1', type: 'added' });
     const locker = await postgres.session();
     await locker.query('BEGIN; LOCK orders IN EXCLUSIVE MODE');
-    const untilReadiness = startReplica(cluster, postgres);
+    const { untilReadiness } = startReplica(cluster, postgres);
     await untilReadiness({ status: 503, state: 'handling' });
     await locker.query('COMMIT');
     await untilReadiness({ status: 200, state: 'idle' });
@@ -39,9 +40,13 @@ testWithPostgres(
 );
 
 testWithPostgres(
-  'a replica that the log refuses names the cause, also if only caughtUp has met it',
+  'a replica that the log refuses exits, and names the cause',
   onCluster({ secondaries: [], env: { API_TOKEN: 'api-token' } }, async (cluster) => {
     const [, postgres] = await Promise.all([cluster.startMaster(), startDatabase()]);
-    await startReplica(cluster, postgres)({ status: 503, state: 'stopped', error: expect.stringContaining('401') });
+    const { replica } = startReplica(cluster, postgres);
+    expect([await replica.exited, replica.said.stderr]).toEqual([
+      { code: 1, signal: null },
+      expect.stringContaining('401'),
+    ]);
   }),
 );
