@@ -2,21 +2,26 @@
  * The service of docs/guide.md in a deployment. tests/integration/package.test.ts follows the page itself.
  */
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { transform } from 'esbuild';
+import { execFileSync } from 'node:child_process';
 import { RlogClient } from 'replicated-log';
 import { beyondCi, beyondCiSample } from '#tests/support/ci-sample';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
+import { LAST_RELEASE } from '#tests/support/real/release-build';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
+import { needing } from '#tests/support/requirements';
 import { ROOT } from '#tools/build';
-import { listingOf } from './listing';
+import { guidePage } from '#tools/transcripts/guide';
 import { GuideService } from './service';
 
-const LIMIT_MS = 120_000;
-const HOUR_MS = 3_600_000;
+const LIMIT = 'handlerTimeoutMs: 120_000';
+
+/** Returns the service with this time limit for its handlers. */
+function limitedTo(ms) {
+  expect(guidePage()).toContain(LIMIT);
+  return new GuideService({}, guidePage().replace(LIMIT, `handlerTimeoutMs: ${ms}`));
+}
 
 /** A test on a log of one node, which the services reach through a proxy. */
 const onLog = (play) =>
@@ -81,59 +86,47 @@ test(
 );
 
 beyondCi()(
-  'the service stays alive while a handler that needs 0.3 s for each entry works off a backlog',
+  'a handler that needs 0.3 s for each entry finishes every batch of a backlog within the time for a stop',
   onLog(async ({ log, start }) => {
     await pay(log, 1, 1_000);
     const service = new GuideService();
-    const answers = new Set();
-    let mails = 0;
-    service.effects.invoices = async (count) => {
-      // The clock must not leap during a batch of the projection, which is quick.
-      await service.until('/revenue', /^200/);
-      mails += count;
-      service.advanceClock(300 * count);
-      answers.add(await service.get('/livez'));
-    };
+    const counts = [];
+    service.effects.invoices = async (count) => void counts.push(count);
     await start(service);
     await untilInvoice(log, 1_000);
-    expect({ answers: [...answers], mails }).toEqual({ answers: ['200 alive'], mails: 1_000 });
+    expect(counts.reduce((sum, count) => sum + count)).toBe(1_000);
+    expect(300 * Math.max(...counts)).toBeLessThan(10_000);
   }),
 );
 
 test.each(['revenue', ...beyondCiSample('invoices')])(
-  'the liveness probe notices a hang in %s, also during an outage',
+  'a hang in %s ends the service, also during an outage',
   (handler) =>
     onLog(async ({ log, proxy, start }) => {
-      const service = await start();
+      const service = await start(limitedTo(3_000));
       await service.until('/readyz', /^200/);
-      const { begun, release } = hang(service, handler);
+      const { begun } = hang(service, handler);
       await pay(log, 1);
       await begun;
       await (handler === 'revenue' ? untilInvoice(log, 1) : service.until('/revenue', /"orders":1/));
-      service.advanceClock(LIMIT_MS);
-      expect(await service.get('/livez')).toBe('200 alive');
-      service.advanceClock(1);
-      expect(await service.get('/livez')).toBe('503 stuck');
       proxy.partition();
-      await service.until('/readyz', /^503 UnreachableError/);
-      expect(await service.get('/livez')).toBe('503 stuck');
-      release();
-      await service.until('/livez', /^200 alive$/);
+      expect(await service.process.exited).toEqual({ code: 1, signal: null });
+      expect(service.process.said.stderr).toContain('for 3000 ms (handlerTimeoutMs)');
     })(),
 );
 
 beyondCi()(
   'an active instance and a standby stay alive while the log is quiet or away, and then go on',
   onLog(async ({ log, proxy, start }) => {
-    const services = [await start(), await start()];
-    const expectAfterAnHour = async (readiness) => {
+    // The outage below lasts for longer than this limit.
+    const services = [await start(limitedTo(20_000)), await start(limitedTo(20_000))];
+    const expectAlive = async (readiness) => {
       for (const service of services) {
         await service.until('/readyz', readiness);
-        service.advanceClock(HOUR_MS);
         expect(await service.get('/livez')).toBe('200 alive');
       }
     };
-    await expectAfterAnHour(/^200 ready$/);
+    await expectAlive(/^200 ready$/);
 
     // The outage begins in a batch, so that the active instance waits for its commit.
     const hangs = services.map((service) => hang(service, 'invoices'));
@@ -144,7 +137,7 @@ beyondCi()(
     for (const { release } of hangs) release();
     // A client with the default retryMs, which begins later than the services, gives up.
     await expect(new RlogClient({ urls: [proxy.url] }).streamInfo('order-1')).rejects.toThrow('does not answer');
-    await expectAfterAnHour(/^503 UnreachableError/);
+    await expectAlive(/^503 UnreachableError/);
 
     proxy.heal();
     await pay(log, 2);
@@ -154,9 +147,10 @@ beyondCi()(
   }),
 );
 
-test(
-  'the service stops at each invalid event until its seq is listed, and skips nothing else but erased entries',
-  onLog(async ({ log, start }) => {
+/** @param skipped how the service begins its warning about a skipped entry */
+const stoppingAtInvalidEvents = (pageOf, skipped) =>
+  onLog(async ({ log, start: startService }) => {
+    const start = (env?) => startService(new GuideService(env, pageOf()));
     const paid = (order, message, headers?) => ({ stream: `order-${order}`, type: 'paid', message, headers });
     const erased = { 'rlog-erased': 'true' };
     const expectStopAt = async ({ process }, seq) => {
@@ -177,20 +171,32 @@ test(
     ]);
     const [wrong, wrongMask, valid] = [first + 1, first + 3, first + 5];
     await expectStopAt(running, wrong);
-    await expectStopAt(await start(new GuideService({ SKIP_SEQS: `${wrong}` })), wrongMask);
+    await expectStopAt(await start({ SKIP_SEQS: `${wrong}` }), wrongMask);
 
     // The second start rebuilds the projection, while the consumer is already past the entries.
     for (let starts = 0; starts < 2; starts += 1) {
-      const service = await start(new GuideService({ SKIP_SEQS: `${wrong},${wrongMask}, ${valid}` }));
+      const service = await start({ SKIP_SEQS: `${wrong},${wrongMask}, ${valid}` });
       await untilInvoice(log, 6);
       await service.until('/readyz', /^200/);
       expect(await service.get('/revenue')).toBe('200 {"orders":3,"total":30}');
       expect(await service.process.end('SIGTERM')).toEqual({ code: 0, signal: null });
-      expect(service.process.said.stderr).toContain(`skipped: entry ${wrong} fails the schema`);
+      expect(service.process.said.stderr).toContain(`${skipped}: entry ${wrong} fails the schema`);
     }
     const invoices = await all(log.read({ prefix: 'invoice-' }));
     expect(invoices.map(({ stream }) => stream)).toEqual(['invoice-1', 'invoice-5', 'invoice-6']);
-  }),
+  });
+
+test(
+  'the service stops at each invalid event until its seq is listed, and skips nothing else but erased entries',
+  stoppingAtInvalidEvents(guidePage, 'skips an entry that skipSeqs lists'),
+);
+
+beyondCi(needing('the full Git history'))(
+  "the service of the last release's guide, with the guards that it has copied, does the same",
+  stoppingAtInvalidEvents(
+    () => execFileSync('git', ['-C', ROOT, 'show', `${LAST_RELEASE}:docs/guide.md`], { encoding: 'utf8' }),
+    'skipped',
+  ),
 );
 
 test(
@@ -207,9 +213,3 @@ test(
     expect(await log.streamInfo('invoice-1')).toMatchObject({ version: 1 });
   }),
 );
-
-test.each(['watchdog', 'checked'])('the orders example has the listing %s of the guide', async (name) => {
-  const codeOf = async (text) => (await transform(text, { loader: 'ts', minifyWhitespace: true })).code;
-  const example = readFileSync(join(ROOT, `examples/orders/${name}.mjs`), 'utf8');
-  expect(await codeOf(example)).toBe(await codeOf(listingOf('docs/guide.md', `src/${name}.ts`)));
-});

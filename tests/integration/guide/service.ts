@@ -1,9 +1,9 @@
 /**
- * Runs the service of docs/guide.md from its listings, with two changes. Each handler first waits for an
- * effect that the test controls, and the watchdog reads a clock that only the test advances.
+ * Runs the service of docs/guide.md from its listings, with one change: each handler first waits for an
+ * effect that the test controls.
  */
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -34,33 +34,28 @@ export class GuideService {
   readonly effects = { revenue: async (_: number) => undefined, invoices: async (_: number) => undefined };
   process: RealProcess;
   private readonly folder = mkdtempSync(join(RUN_DIR, 'guide-'));
-  private readonly clockFile = join(this.folder, 'clock');
-  private nowMs = 0;
   private url: string;
   private readonly effectServer = createServer((request, response) => {
     const [, handler, count] = request.url.split('/');
     void this.effects[handler](Number(count)).then(() => response.end());
   }).unref();
 
-  constructor(private readonly env: Environment = {}) {}
+  /** @param page the guide's text, which a test may have changed */
+  constructor(
+    private readonly env: Environment = {},
+    private readonly page = guidePage(),
+  ) {}
 
   /** The cluster kills the process after the test. @param logUrl replaces the addresses of all nodes */
   async start(cluster: RealCluster, logUrl: string): Promise<this> {
     const [port] = await freePorts([undefined]);
     this.url = `http://127.0.0.1:${port}`;
-    this.advanceClock(0);
     await once(this.effectServer.listen(0, '127.0.0.1'), 'listening');
     await this.compile(logUrl, port);
     this.process = RealProcess.start({ name: 'service', dist: this.folder, script: 'main.mjs', env: this.env });
     cluster.processes.push(this.process);
     await eventually('the service listens', () => expect(this.process.said.stdout).toContain('listening'));
     return this;
-  }
-
-  advanceClock(ms: number): void {
-    this.nowMs += ms;
-    writeFileSync(`${this.clockFile}.new`, String(this.nowMs));
-    renameSync(`${this.clockFile}.new`, this.clockFile);
   }
 
   /** Resolves with the status and the body, as in "200 ready". */
@@ -75,15 +70,12 @@ export class GuideService {
 
   private async compile(logUrl: string, port: number): Promise<void> {
     mkdirSync(join(this.folder, 'src'));
-    saveListings(guidePage(), this.folder);
+    saveListings(this.page, this.folder);
     this.edit('client', /urls: \[.*\]/, `urls: ['${logUrl}']`);
     this.edit('main', /\b3000\b/, `${port}`);
-    const clock = `Number(readFileSync(${JSON.stringify(this.clockFile)}, 'utf8'))`;
-    this.edit('watchdog', /performance\.now\(\)/g, clock);
-    this.edit('watchdog', /^/, "import { readFileSync } from 'node:fs';\n");
     for (const handler of Object.keys(this.effects)) {
       const url = `http://127.0.0.1:${this.effectServer.address().port}/${handler}/`;
-      this.edit(handler, /watched\(async \(\) => \{/, `$& await fetch('${url}' + entries.length);`);
+      this.edit(handler, /async \((entries)?\) => \{/, `$& await fetch('${url}' + entries.length);`);
     }
     await bundleMain(this.folder);
   }

@@ -1,6 +1,6 @@
 /**
  * "Change an event's shape" in docs/streams.md. Two releases of a ticket shop run side by side, each with its
- * schema from that page and with the check of docs/guide.md.
+ * schema from that page and with the guards of docs/guide.md.
  */
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { bundleMain } from './service';
 const mainOf = (cents: string): string => `
   import { readFileSync, renameSync, writeFileSync } from 'node:fs';
   import { RlogClient } from 'replicated-log';
-  import { checked } from './checked.js';
+  import { guards } from './guards.ts';
   import { Reserved } from './tickets.js';
 
   const { RLOG_URL, MODEL } = process.env;
@@ -24,15 +24,15 @@ const mainOf = (cents: string): string => `
   const values = process.argv.slice(2).map((text) => JSON.parse(text));
   for (const value of values) await events.append(value, { stream: 'show', type: 'reserved' });
   if (values.length === 0) {
-    const centsIn = (entries) => checked(entries).map(({ value }) => ${cents});
+    const centsIn = (entries) => entries.map(({ value }) => ${cents});
     let model = JSON.parse(readFileSync(MODEL, 'utf8'));
     const workers = [
-      events.subscribe({ stream: 'show', after: model.token }, (entries, { token }) => {
+      events.subscribe({ ...guards, stream: 'show', after: model.token }, (entries, { token }) => {
         model = { token, cents: [...model.cents, ...centsIn(entries)] };
         writeFileSync(MODEL + '.new', JSON.stringify(model));
         renameSync(MODEL + '.new', MODEL);
       }),
-      events.consume('printer', { stream: 'show', standby: true }, (entries) =>
+      events.consume('printer', { ...guards, stream: 'show', standby: true }, (entries) =>
         centsIn(entries).map((cents) => ({ stream: 'printed', message: String(cents) })),
       ),
     ];
@@ -53,7 +53,7 @@ beforeAll(async () => {
     const folder = mkdtempSync(join(RUN_DIR, 'tickets-'));
     mkdirSync(join(folder, 'src'));
     writeFileSync(join(folder, 'src/tickets.ts'), listingOf('docs/streams.md', `tickets.ts, release ${release}`));
-    writeFileSync(join(folder, 'src/checked.ts'), listingOf('docs/guide.md', 'src/checked.ts'));
+    writeFileSync(join(folder, 'src/guards.ts'), listingOf('docs/guide.md', 'src/guards.ts'));
     writeFileSync(join(folder, 'src/main.ts'), mainOf(cents));
     await bundleMain(folder);
     folders.set(release, folder);
