@@ -37,7 +37,13 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   const [titles, setTitles] = useState<readonly SceneTitle[]>([]);
   const act = useAct(lab);
   useEffect(() => act(async () => setTitles(await lab.call('scenes'))), [lab]);
-  const view = useConsole().view.value;
+  const state = useConsole();
+  const view = state.view.value;
+  // The selected entry and the notices concern the cluster that was shown before.
+  useEffect(() => {
+    state.cell.value = null;
+    state.notices.value = [];
+  }, [state, status?.openings]);
   // The page's font size depends on the number of nodes (controls/scenes.css).
   const nodeCount = view?.nodes.length ?? 0;
   useLayoutEffect(() => document.documentElement.style.setProperty('--lab-nodes', `${nodeCount}`), [nodeCount]);
@@ -66,7 +72,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
         {status.scene === null && setup?.without !== undefined && (
           <p class="lab-problem">This cluster still runs without the rule “{setup.without}”.</p>
         )}
-        <TrafficView lab={lab} status={status} view={view}>
+        <TrafficView key={status.openings} lab={lab} status={status} view={view}>
           {setup !== null && (
             <button
               type="button"
@@ -91,7 +97,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
       </section>
       {/* The lanes clear their cached entries when the log id changes, but scenes with the same seed have the
           same log id. The key gives each scene new lanes. */}
-      <Lanes key={`${status.scene?.id} ${setup?.without}`} view={view} />
+      <Lanes key={status.openings} view={view} />
       <LastSteps status={status} />
       <section class="panel lab-tools" aria-label="Cluster">
         <div class="lab-line">

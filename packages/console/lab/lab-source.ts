@@ -75,6 +75,8 @@ export class LabSource implements ClusterSource {
    */
   async open(address: string): Promise<void> {
     this.problem = null;
+    // The worker would not discard the appends that it has refused to perform.
+    for (const call of this.appends.keys()) this.discard(call);
     try {
       await this.call('open', address);
     } catch (error) {
@@ -171,17 +173,19 @@ export class LabSource implements ClusterSource {
       case 'outcome':
         return this.appends.get(message.call)?.onRevised(message.outcome);
       case 'discarded':
-        this.appends.get(message.call)?.onDiscarded();
-        this.appends.delete(message.call);
-        return undefined;
+        return this.discard(message.call);
       case 'answer':
         this.pending.get(message.call)?.resolve(message.value as never);
         this.pending.delete(message.call);
         return undefined;
       case 'refusal':
         this.pending.get(message.call)?.reject(new Refusal(message.message));
-        this.appends.delete(message.call);
         this.pending.delete(message.call);
     }
+  }
+
+  private discard(call: number): void {
+    this.appends.get(call)?.onDiscarded();
+    this.appends.delete(call);
   }
 }

@@ -273,6 +273,12 @@ testInBrowser('what is cut by mouse and appended can be recorded, and a link rep
   const again = await visit(link.slice(origin.length + 1));
   await again.page.getByRole('application').press('End');
   await again.page.getByRole('region', { name: 'Entries' }).getByText('recorded', { exact: true }).waitFor();
+
+  await page.getByRole('application').press('End');
+  await page.locator('.inspector-place').waitFor();
+  await page.getByRole('button', { name: 'New cluster' }).click();
+  for (const former of ['.lab-link', '.inspector-place', '.sent-append'])
+    await page.locator(former).waitFor({ state: 'detached' });
   expect([...complaints, ...again.complaints]).toEqual([]);
 });
 

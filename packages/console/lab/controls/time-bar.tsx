@@ -74,7 +74,7 @@ export function TimeBar({ lab, status }: TimeBarProps) {
       >
         Slow motion
       </button>
-      {scene === null && setup !== null && <Recorder lab={lab} nowMs={nowMs} />}
+      {scene === null && setup !== null && <Recorder key={status.openings} lab={lab} nowMs={nowMs} />}
     </div>
   );
 }

@@ -41,6 +41,8 @@ export class Session {
    * whichever is later.
    */
   furthestMs = 0;
+  /** The number of addresses that have been opened. */
+  openings = 0;
   /** The address from which a rewind rebuilds the stage. It includes the user's acts. */
   private address: Address = FIRST_ADDRESS;
   private opened: Opened;
@@ -100,6 +102,7 @@ export class Session {
     const opened = openStage(address, this.onOutcome);
     this.address = address;
     this.opened = opened;
+    this.openings += 1;
     this.pause();
     this.furthestMs = address.what === 'play' ? (address.acts.at(-1)?.atMs ?? 0) : 0;
     if (address.what === 'scene') this.skipTo(address.step);

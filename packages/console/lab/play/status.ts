@@ -22,6 +22,7 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
   const run = stage instanceof SeedRun ? stage : null;
   const isStill = !isPlaying && !isSeeking;
   return {
+    openings: session.openings,
     nowMs,
     exactMs: session.exactMs,
     isSlowMotion: session.isSlowMotion,

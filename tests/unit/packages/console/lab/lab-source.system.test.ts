@@ -282,3 +282,13 @@ describe('the lab advises no command of a real cluster', () => {
     expect((await source.whatIf(['secondary-1', 'secondary-2'])).why).toContain('until an operator forces it.');
   });
 });
+
+test('another cluster also discards an append that the lab could not perform', async () => {
+  const { source } = await wellCluster();
+  const progress = { onDiscarded: jest.fn(), onRevised: jest.fn() };
+  const tooLong = { ...REQUEST, message: 'x'.repeat(10_001) };
+  await expect(source.append(tooLong, new AbortController().signal, progress)).rejects.toBeInstanceOf(Refusal);
+  expect(progress.onDiscarded).not.toHaveBeenCalled();
+  await source.open('?nodes=5');
+  expect(progress.onDiscarded).toHaveBeenCalledTimes(1);
+});
