@@ -95,7 +95,7 @@ async function playLesson(lab) {
   // Playwright scrolls to whatever it clicks, so the scene's place is checked before the next click.
   await lab.locator('.lab-caption').waitFor();
   await eventually('the scene is in view', async () => expect(await shownPartOf(lab.locator('.lab-caption'))).toBe(1));
-  await lab.getByRole('button', { name: 'Next' }).click();
+  await lab.locator('button:focus', { hasText: 'Next' }).click();
   await lab.getByText('The gap stays.').waitFor();
 }
 

@@ -53,9 +53,18 @@ function Scene({ lab, scene, nextScene }: SceneProps) {
   // A scene may let the user switch off one rule of the protocol, to see what goes wrong without it.
   const isRemoved = rule?.isRemoved === true;
   const next = useRef<HTMLButtonElement>(null);
-  // The user who has chosen a scene continues with "Next". A page that embeds the lab keeps its own focus.
+  // The user who has chosen a scene, or returns to it from the code tour, continues with "Next". A page that
+  // embeds the lab keeps its own focus.
   useEffect(() => {
-    if (navigator.userActivation.hasBeenActive && document.hasFocus()) next.current?.focus({ preventScroll: true });
+    const focus = (): void => {
+      if (navigator.userActivation.hasBeenActive && document.hasFocus()) next.current?.focus({ preventScroll: true });
+    };
+    const focusOnReturn = ({ oldURL }: HashChangeEvent): void => {
+      if (!new URL(oldURL).hash.startsWith('#lab')) focus();
+    };
+    focus();
+    addEventListener('hashchange', focusOnReturn);
+    return () => removeEventListener('hashchange', focusOnReturn);
   }, [id]);
   const unmetNote = isStuck ? ': this state was not reached' : ' …';
   // `at` counts steps from 0, whereas the page and its links count them from 1.
