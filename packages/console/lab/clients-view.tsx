@@ -29,8 +29,10 @@ export function ClientsView({ clients, master }: ClientsViewProps) {
           </span>
           <small>
             <span class="flow-wide">w={w} · </span>
-            {WORDS[state]}
-            {node !== master && node !== null && (state === 'waits' ? ` at ${node}` : ` (asked ${node})`)}
+            {WORDS[state]}{' '}
+            {node !== master && node !== null && (
+              <span class="lab-client-node">{state === 'waits' ? `at ${node}` : `(asked ${node})`}</span>
+            )}
           </small>
         </div>
       ))}

@@ -216,11 +216,18 @@ testInBrowser('at the end of its hour, the lab offers a way on', async () => {
   expect(Number(await page.getByLabel('Simulated time').inputValue())).toBeLessThan(3_599_000);
 });
 
-testInBrowser('a frozen node has one colour in the diagram, its lane and its card', async () => {
+testInBrowser('a frozen master has one colour everywhere, and a phone shows it beside its successor', async () => {
   const { page } = await visit('#lab?scene=split-brain&step=5');
   await page.locator('.flow').getByText('Frozen').waitFor();
   const places = ['.flow-node[title="node-1"]', '.lane-names [title="node-1"]', 'article[aria-label="node-1"]'];
   for (const place of places) expect(await page.locator(`${place} .mark`).getAttribute('class')).toBe('mark tone-bad');
+
+  await page.setViewportSize({ width: 390, height: 700 });
+  for (const leader of ['master, e1', 'master, e2']) await page.locator('.flow-node').getByText(leader).waitFor();
+  const sizes = await page
+    .locator('.flow-box *')
+    .evaluateAll((all) => all.map((text) => Number.parseFloat(getComputedStyle(text).fontSize)));
+  expect(Math.min(...sizes)).toBeGreaterThanOrEqual(11);
 });
 
 testInBrowser.each([

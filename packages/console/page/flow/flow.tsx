@@ -106,6 +106,7 @@ function NodeBox({ node, at }: NodeBoxProps) {
   const { duplicates = 0 } = node;
   const { word, tone } = appearanceOf(node);
   const leadership = leadershipOf(node);
+  const epoch = count(positionsOf(node).epoch);
   const [leftPercent] = at;
   const isInMasterColumn = leftPercent < 50;
   return (
@@ -120,12 +121,17 @@ function NodeBox({ node, at }: NodeBoxProps) {
         <span>
           {word}
           {node.isVoter === false && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
-          {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
+          {duplicates > 0 && (
+            <>
+              , {count(duplicates)} dup<span class="flow-wide">{duplicates === 1 ? 'licate' : 'licates'}</span>
+            </>
+          )}
           {leadership !== null && leadership !== node.id && <span class="flow-wide"> · {leadership}</span>}
-          <span class="flow-wide flow-epoch"> · epoch {count(positionsOf(node).epoch)}</span>
+          <span class="flow-wide flow-epoch"> · epoch {epoch}</span>
         </span>
         <span class="flow-wide flow-seq"> · seq {count(positionsOf(node).applied)}</span>
       </small>
+      <small class="flow-narrow">{leadership === null ? `epoch ${epoch}` : `${leadership}, e${epoch}`}</small>
     </div>
   );
 }
