@@ -2,6 +2,7 @@
  * Builds a secondary's own part of `GET /state`, which the console shows. The report is built on demand,
  * about ten times a second while a console is open.
  */
+import { brokerTrouble } from '#node/state/broker-trouble';
 import type { SecondaryReport } from '#node/state/report';
 import { StableWallClock } from '#node/state/stable-wall-clock';
 import type { SecondaryView } from './core/view';
@@ -72,7 +73,7 @@ function fixedMastersOf({ outline }: SecondaryView): Pick<SecondaryReport, 'fixe
 }
 
 function troubleOf({ broker, foreign, storage, warning }: SecondaryHealth): string | null {
-  if (broker.trouble !== undefined) return `No connection to the broker: ${broker.trouble}`;
+  if (broker.trouble !== undefined) return brokerTrouble(broker.trouble);
   if (foreign !== undefined) return `${foreign.master} leads another log (${foreign.log ?? 'unknown'}).`;
   if (storage !== undefined) return 'Free disk space is below DISK_FREE_MIN: entries wait in the queue.';
   return warning ?? null;

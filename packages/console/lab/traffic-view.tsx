@@ -43,7 +43,7 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
   const act = useAct(lab);
   const [openId, setOpenId] = useState<number | null>(null);
   const opener = useRef<HTMLButtonElement>(null);
-  const { inFlight, broker, nodes, setup } = status;
+  const { inFlight, setup } = status;
   const opened = inFlight.find(({ id }) => id === openId);
   const layout = new FlowLayout(view);
   // Opening a message pauses the simulation. A pointer opens it already when pressed, which stops the moving
@@ -62,11 +62,7 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
   const send = () => lab.call('sendEntry', randomId());
   return (
     <>
-      <FlowDiagram
-        view={view}
-        disconnected={nodes.filter(({ isCut }) => isCut || !broker.isUp).map(({ id }) => id)}
-        brokerLabel={`RabbitMQ${broker.isUp ? '' : ' is down'}${broker.isBlocked ? ' is blocked' : ''}`}
-      >
+      <FlowDiagram view={view}>
         <ClientsView clients={status.clients} master={layout.master?.id} />
         {inFlight.map((message) => (
           <button

@@ -10,6 +10,7 @@ import type { MasterReport, NodeReport, ReportedSetup } from '#node/state/report
 import { topologyOf } from '#protocol/topology';
 import type { BrokerObject, BrokerView, ClusterView } from '../model/view';
 import { appendsAmong } from '../model/waiting';
+import { brokerFaultOf } from './broker-state';
 import type { KnownState } from './known-state';
 import { type Live, leaderOf } from './leader';
 import { nodeView } from './node-view';
@@ -49,6 +50,7 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     defaultW: master?.defaultW ?? null,
     retention: master?.retention,
     broker: setup && brokerView(setup, names),
+    brokerFault: brokerFaultOf(readable.map(({ report }) => report)),
   };
 }
 

@@ -4,6 +4,7 @@
  */
 import type { NodeReport, ReportedMember, SecondaryReport } from '#node/state/report';
 import type { NodeState, NodeView } from '../model/view';
+import { isDisconnected } from './broker-state';
 import type { KnownState } from './known-state';
 import type { Leader } from './leader';
 
@@ -52,6 +53,7 @@ export function nodeView(id: string, context: NodeContext): NodeView {
     faults: secondary?.faults ?? null,
     canStop: launched !== undefined && id !== known.from,
     isPaused: launched?.state === 'paused',
+    isDisconnected: own !== null && isDisconnected(own),
     trouble: own?.trouble ?? null,
     httpUrl: own?.httpUrl ?? member?.httpUrl ?? null,
     setup: own?.setup,

@@ -137,6 +137,8 @@ export interface NodeView {
   readonly canStop: boolean;
   /** Whether the node's process is suspended, as by `rlog pause`. */
   readonly isPaused?: boolean;
+  /** True if the node is known to have no connection to the broker. */
+  readonly isDisconnected?: boolean;
   /** The node's own description of what is wrong with it, as a sentence, or null if it reports nothing. */
   readonly trouble: string | null;
   /** The address at which the node serves its own console. It is absent or null if unknown. */
@@ -252,6 +254,11 @@ export interface ClusterView {
   readonly retention?: Readonly<Record<'entries' | 'bytes' | 'ageMs', number | null>> | null | undefined;
   /** The log's exchange and queues. They are absent if no node has reported its setup. */
   readonly broker?: BrokerView | undefined;
+  /**
+   * The broker's fault, or absent if none is known. `unreachable` means that no readable node is connected.
+   * Only the lab can know that the broker is `down`.
+   */
+  readonly brokerFault?: 'down' | 'unreachable' | 'blocked' | undefined;
 }
 
 export const WAITING_SHOWN_MAX = 50;

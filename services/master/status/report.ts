@@ -2,6 +2,7 @@
  * Builds a master's part of `GET /state`, which the console shows. While a client watches, a report is built
  * about ten times a second, and only its changes are sent. No report is built in the background.
  */
+import { brokerTrouble } from '#node/state/broker-trouble';
 import { type MasterReport, type ReportedMember, type ReportedWait, WAITS_REPORTED_MAX } from '#node/state/report';
 import { StableWallClock } from '#node/state/stable-wall-clock';
 import { entryOf } from '#protocol/record';
@@ -93,7 +94,7 @@ export class MasterReporter {
     const refusal = this.parts.view.refusal(now);
     // A master without a broker connection hears no node, although all may be up. They are not to blame.
     if (refusal !== null && broker.trouble !== undefined)
-      return { reason: refusal.problem, detail: `No connection to the broker: ${broker.trouble}`, missing: [] };
+      return { reason: refusal.problem, detail: brokerTrouble(broker.trouble), missing: [] };
     const cached = this.closed;
     const missing = refusal?.missing.map(({ id }) => id) ?? [];
     const value = refusal === null ? null : { reason: refusal.problem, detail: refusal.detail, missing };
@@ -164,7 +165,7 @@ class OldestEntry {
 
 /** Returns the most serious of the messages in `/health`, or null if there is none. */
 function troubleOf({ broker, waitingFor, unsurvivable, warning }: MasterHealth): string | null {
-  if (broker.trouble !== undefined) return `No connection to the broker: ${broker.trouble}`;
+  if (broker.trouble !== undefined) return brokerTrouble(broker.trouble);
   if (waitingFor !== undefined) return `Waiting for ${waitingFor}.`;
   return unsurvivable?.detail ?? warning ?? null;
 }

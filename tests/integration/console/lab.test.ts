@@ -283,6 +283,9 @@ testInBrowser('what is cut by mouse and appended can be recorded, and a link rep
 
   await page.getByRole('application').press('End');
   await page.locator('.inspector-place').waitFor();
+  await page.locator('.lab-broker').getByRole('button', { name: 'Stop', exact: true }).click();
+  await page.getByText('RabbitMQ down').waitFor();
+  expect(await page.locator('.flow-wires :not(.flow-wire-down)').count()).toBe(0);
   await page.getByRole('button', { name: 'New cluster' }).click();
   for (const former of ['.lab-link', '.inspector-place', '.sent-append'])
     await page.locator(former).waitFor({ state: 'detached' });

@@ -56,7 +56,13 @@ export function clusterView(shown: Shown): ClusterView {
     // These are the defaults that `npm start` sets with and without `--equal`.
     defaultW: world.options.isPromotable === true ? 'majority' : 'all',
     broker: brokerOf(shown.nodes),
+    brokerFault: brokerFaultOf(world),
   };
+}
+
+function brokerFaultOf({ broker }: World): ClusterView['brokerFault'] {
+  if (!broker.isUp) return 'down';
+  return broker.isBlocked ? 'blocked' : undefined;
 }
 
 function brokerOf(nodes: readonly string[]): ClusterView['broker'] {

@@ -73,6 +73,7 @@ export function nodeView(id: string, context: NodeContext): NodeView {
     faults,
     canStop: context.canAct,
     isPaused: world.processes.get(id)?.isFrozen === true,
+    isDisconnected: world.isBarred(id) || !world.broker.isUp,
     trouble: troubleOf(id, world),
   };
 }

@@ -24,24 +24,24 @@ export function Flow({ view }: { readonly view: ClusterView }) {
 
 interface DiagramProps {
   readonly view: ClusterView;
-  /** The nodes that are known to have no connection to the broker. */
-  readonly disconnected?: readonly string[];
-  readonly brokerLabel?: string;
   /** Elements that are drawn on top of the diagram, such as the lab's moving messages. */
   readonly children?: ComponentChildren;
 }
 
-export function FlowDiagram({ view, disconnected = [], brokerLabel = 'RabbitMQ', children }: DiagramProps) {
+export function FlowDiagram({ view, children }: DiagramProps) {
   const layout = new FlowLayout(view);
   const { master, others } = layout;
-  const { broker } = view;
+  const { broker, brokerFault } = view;
+  const isBrokerOut = brokerFault === 'down' || brokerFault === 'unreachable';
   const box = (node: NodeView) => <NodeBox key={node.id} node={node} at={layout.nodePoint(node.id)} />;
   return (
-    <figure class="flow" aria-label="The path of an append" style={{ '--rows': `${layout.rows}` }}>
-      <span class="flow-broker">
-        <span>{brokerLabel}</span>
-      </span>
-      <Wires layout={layout} disconnected={disconnected} />
+    <figure
+      class={`flow ${isBrokerOut ? 'flow-out' : ''} ${brokerFault === 'blocked' ? 'flow-blocked' : ''}`}
+      aria-label="The path of an append"
+      style={{ '--rows': `${layout.rows}` }}
+    >
+      <span class="flow-broker">RabbitMQ {brokerFault}</span>
+      <Wires layout={layout} isBrokerOut={isBrokerOut} />
       {master === null ? (
         <div class="flow-box flow-node flow-master" style={placed(layout.masterPoint)}>
           {view.closed === undefined ? 'Master unknown' : 'No master'}
@@ -68,9 +68,9 @@ export function FlowDiagram({ view, disconnected = [], brokerLabel = 'RabbitMQ',
   );
 }
 
-function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly disconnected: readonly string[] }) {
+function Wires({ layout, isBrokerOut }: { readonly layout: FlowLayout; readonly isBrokerOut: boolean }) {
   const nodes = layout.master === null ? layout.others : [layout.master, ...layout.others];
-  const isDown = ({ id, state }: NodeView) => state === 'stopped' || disconnected.includes(id);
+  const isDown = ({ state, isDisconnected }: NodeView) => isBrokerOut || state === 'stopped' || isDisconnected === true;
   // The wires of different nodes partly overlap. Working wires are drawn last, so that broken ones do not
   // cover them.
   const ordered = [...nodes.filter(isDown), ...nodes.filter((node) => !isDown(node))];
@@ -86,7 +86,7 @@ function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly
         )),
       )}
       {/* The wire to a queue works even if its node is down, so `slice` omits the point of the node. */}
-      {layout.others.map(({ id }) => (
+      {(isBrokerOut ? [] : layout.others).map(({ id }) => (
         <polyline
           key={id}
           class="flow-wire-entries"

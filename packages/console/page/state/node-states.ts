@@ -68,7 +68,8 @@ export function membersOf({ nodes }: Pick<ClusterView, 'nodes'>): readonly strin
  * nodes' states and the acceptance of appends may have changed since, and are unknown.
  */
 export function outdated(view: ClusterView): ClusterView {
-  return { ...view, closed: undefined, nodes: view.nodes.map((node) => ({ ...node, state: 'unreported' })) };
+  const nodes = view.nodes.map((node): NodeView => ({ ...node, state: 'unreported', isDisconnected: false }));
+  return { ...view, closed: undefined, brokerFault: undefined, nodes };
 }
 
 /** Sorts nodes by name, comparing digits as numbers. The panels thus use one order, whichever node leads. */

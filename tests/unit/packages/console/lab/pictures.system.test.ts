@@ -97,3 +97,14 @@ test.each(['figure-8', 'figure-8&without=commit'])('%s plays in under half a min
   expect(session.scene.isOver).toBe(true);
   expect(steps.reduce((sum, ms) => sum + ms)).toBeLessThan(30_000);
 });
+
+test.each([
+  [{ do: 'stop broker', losesData: false }, 'down', [true, true, true]],
+  [{ do: 'block publishers', isBlocked: true }, 'blocked', [false, false, false]],
+  [{ do: 'cut', node: 'master' }, undefined, [true, false, false]],
+] as const)('after %j, the broker is marked as %s', (act, fault, disconnected) => {
+  const session = opened('blocking&step=2');
+  session.perform(act);
+  const { brokerFault, nodes } = clusterView(session.stage);
+  expect([brokerFault, nodes.map(({ isDisconnected }) => isDisconnected)]).toEqual([fault, disconnected]);
+});
