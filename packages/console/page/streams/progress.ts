@@ -38,11 +38,14 @@ export class ConsumerProgress {
   }
 }
 
-/** Returns the time at which the consumer first stored its position, or 0 if that entry was trimmed. */
+/**
+ * Returns the time at which the consumer last moved to its position, forwards or by a rewind. Returns 0 if
+ * that entry was trimmed.
+ */
 async function timeOfPosition({ name, position }: ConsumerInfo, reader: LogReader): Promise<number> {
   try {
     const entries = await Array.fromAsync(reader.read({ stream: name, order: 'desc', limit: ENTRIES_MAX }));
-    const earlier = entries.findIndex((entry) => entry.position !== undefined && entry.position < position);
+    const earlier = entries.findIndex((entry) => entry.position !== undefined && entry.position !== position);
     const since = earlier < 0 ? entries : entries.slice(0, earlier);
     return since.findLast((entry) => entry.position !== undefined)?.ts ?? 0;
   } catch (error) {

@@ -48,6 +48,16 @@ test.each([
     ],
     true,
   ],
+  [
+    'was rewound a moment ago',
+    600,
+    [
+      [5, 90],
+      [9, 60],
+      [5, 2],
+    ],
+    false,
+  ],
   ['was idle, and has just got an entry', 1, [[5, 600]], false],
 ])('a consumer that %s', async (_, waitingS, entries, isStalled) => {
   const found = await new ConsumerProgress().of([consumer(5, waitingS)], readerOf(entries), NOW_MS);
