@@ -1,4 +1,5 @@
 /** Implements `Operator` for a live cluster: leadership transfers, membership changes and backups. */
+import { capitalLabel } from '../model/node-label';
 import type { BackupRequest, MemberChange, Operator } from '../model/operator';
 import { Refusal } from '../model/source';
 import { saveBackup } from './backup';
@@ -12,12 +13,18 @@ export class LiveOperator implements Operator {
   ) {}
 
   async change(change: MemberChange, token: string | null, signal: AbortSignal): Promise<void> {
-    const spec = { ...requestOf(change), node: this.requireMaster(), token, signal };
+    const master = this.requireMaster();
+    const isAddition = change.kind === 'add';
+    // The master's own refusal advises a transfer of the leadership, which suits only a removal.
+    if (isAddition && change.node === master) throw alreadyMember(master);
+    const spec = { ...requestOf(change), node: master, token, signal };
     const answer = await this.requests.ask(spec).catch((error: unknown) => {
       if (error instanceof Refusal && error.kind === 'unreachable') return null;
       throw error;
     });
     if (answer !== null && !answer.isOk && answer.status < 500) throw new Refusal(detailOf(answer));
+    // The master answers 201 if it has added the node, and 200 if nothing had to change.
+    if (isAddition && answer?.status === 200) throw alreadyMember(change.node);
     if (answer?.isOk) return;
     const cause = answer === null ? 'the master did not respond' : detailOf(answer);
     throw new Refusal(`The change is unconfirmed and may still take effect: ${cause}`);
@@ -36,6 +43,10 @@ export class LiveOperator implements Operator {
     if (master === null) throw new Refusal('The log has no master at the moment.');
     return master;
   }
+}
+
+function alreadyMember(node: string): Refusal {
+  return new Refusal(`${capitalLabel(node)} is already a member of this log.`);
 }
 
 function requestOf({ kind, node }: MemberChange): Omit<RequestSpec, 'node'> {
