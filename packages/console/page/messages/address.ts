@@ -3,6 +3,7 @@ import type { EntryFilter } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
 import { hrefOf, route } from '../state/route';
 import { linkTimeOf } from './link-time';
+import { navigate } from './navigate';
 
 /**
  * The filters that decide which entries the table lists. Paging keeps them, and so does a jump to a seq or to
@@ -72,5 +73,5 @@ export function linkTo(address: Address): string {
 }
 
 export function go(address: Address): void {
-  location.hash = linkTo(address);
+  navigate(linkTo(address));
 }

@@ -4,6 +4,7 @@ import type { ClusterView, NodeView } from '#console/model/view';
 import { count } from '../format';
 import { useConsole } from '../state/console-state';
 import { type Address, filterOf, go, linkTo, selectionOf } from './address';
+import { repeats } from './navigate';
 import { newerPage, type Scan, scan } from './reads/scan';
 import { Refused } from './refused';
 import { Table } from './table';
@@ -25,9 +26,9 @@ export function Listing({ view, node, address }: ListingProps) {
   // A page is read backwards from this seq. Without `address.from`, it begins at the node's newest entry.
   const from = Math.min(address.from ?? node.applied, node.applied);
   const isFollowing = address.from === undefined && !hasSearchText;
-  // Each new search gets a new array. The Cancel button remembers the current array, so a cancellation
-  // applies to that search only.
-  const search = useMemo(() => [selectionKey, text, address.from], [selectionKey, text, address.from]);
+  // Each new or repeated search gets a new array. The Cancel button remembers the current array, so a
+  // cancellation applies to that search only.
+  const search = useMemo(() => [selectionKey, text, address.from], [selectionKey, text, address.from, repeats.value]);
   const [cancelledSearch, setCancelledSearch] = useState<unknown>();
   const isCancelled = cancelledSearch === search;
   const { value: latest, refusal } = useRead<Scan>({

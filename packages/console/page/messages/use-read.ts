@@ -10,6 +10,7 @@ import type { LogReader } from '#console/model/log-reader';
 import { type ClusterSource, Refusal } from '#console/model/source';
 import type { NodeView } from '#console/model/view';
 import { useConsole } from '../state/console-state';
+import { repeats } from './navigate';
 
 /** The shortest pause between two checks of whether a read must be repeated. */
 const REFRESH_MS = 300;
@@ -47,7 +48,7 @@ export function readerOf(source: ClusterSource, node: NodeView, signal: AbortSig
 
 /**
  * Returns the latest value of the read, and the refusal if the last attempt failed. Both are absent until the
- * first result for the subject arrives.
+ * first result for the subject arrives. The read restarts if the user navigates to the current URL again.
  */
 export function useRead<Value>(read: Read<Value>): Result<Value> {
   const { source, view } = useConsole();
@@ -90,6 +91,6 @@ export function useRead<Value>(read: Read<Value>): Result<Value> {
       stop.abort();
       clearTimeout(timer);
     };
-  }, [source, key, start, isCancelled]);
+  }, [source, key, start, isCancelled, repeats.value]);
   return result?.key === key ? result : {};
 }

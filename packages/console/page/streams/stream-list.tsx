@@ -1,11 +1,11 @@
 /**
  * Shows one page of streams. The page does not follow the log, so that rows do not move under the pointer.
  */
-import { useState } from 'preact/hooks';
 import type { LogReader, StreamsCursor, StreamsPage } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
 import { count } from '../format';
 import { linkTo } from '../messages/address';
+import { navigate } from '../messages/navigate';
 import { Refused } from '../messages/refused';
 import { useRead } from '../messages/use-read';
 import { hrefOf } from '../state/route';
@@ -18,21 +18,18 @@ interface StreamListProps {
 }
 
 export function StreamList({ node, prefix, start }: StreamListProps) {
-  const [reloads, setReloads] = useState(0);
   const { value: page, refusal } = useRead<FilledPage>({
     node,
-    subject: [prefix, start, reloads],
+    subject: [prefix, start],
     revision: 0,
     run: (reader, report) => fillPage(reader, { prefix, start }, report),
   });
   const next = page?.isSearching === false ? page.next : null;
-  const show = (cursor: StreamsCursor | undefined): void => {
-    location.hash = hrefOf('streams', { prefix, ...cursor });
-  };
+  const show = (cursor: StreamsCursor | undefined): void => navigate(hrefOf('streams', { prefix, ...cursor }));
   return (
     <>
       <div class="messages-bar">
-        <button type="button" onClick={() => (start === undefined ? setReloads(reloads + 1) : show(undefined))}>
+        <button type="button" onClick={() => show(undefined)}>
           {start === undefined ? 'Refresh' : 'Newest'}
         </button>
         <p class="quiet" role="status">

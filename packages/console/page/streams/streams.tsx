@@ -5,6 +5,7 @@
 import { useRef } from 'preact/hooks';
 import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView } from '#console/model/view';
+import { navigate } from '../messages/navigate';
 import { nodeToRead } from '../messages/reads/replicas';
 import { Filter, submitted } from '../messages/toolbar';
 import { Panel } from '../parts/panel';
@@ -24,7 +25,7 @@ export function Streams({ view }: { readonly view: ClusterView }) {
   const start = holds === null ? undefined : { at: Number(query.get('at')), holds, from: Number(query.get('from')) };
   const consumers = useRef<HTMLDivElement>(null);
   const search = (event: SubmitEvent): void => {
-    location.hash = hrefOf('streams', { prefix: submitted(event)('prefix')?.trim() });
+    navigate(hrefOf('streams', { prefix: submitted(event)('prefix')?.trim() }));
   };
   const source = node && (
     <span class="quiet">

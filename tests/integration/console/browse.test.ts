@@ -1,0 +1,74 @@
+/** The Messages and Streams views in a browser, on a log that the test gives. */
+import type { Page } from 'playwright-core';
+import type { Entry } from '#console/model/log-reader';
+import type { ClusterView } from '#console/model/view';
+import { testInBrowser } from '#tests/support/browser';
+import { clusterView, masterView, nodeView } from '#tests/support/console-view';
+import { ScriptedSite, script, show } from './scripted-page';
+
+let site: ScriptedSite;
+beforeAll(async () => {
+  site = await ScriptedSite.open();
+});
+afterAll(() => site.close());
+
+function logOf(head: number): ClusterView {
+  const nodes = [masterView(), nodeView('secondary-1'), nodeView('secondary-2')];
+  return clusterView({ head, commit: head, nodes: nodes.map((node) => ({ ...node, applied: head, commit: head })) });
+}
+
+/**
+ * Opens `hash` on a log whose entries take their fields from `cycle` in turn. The page's reader lists the
+ * streams and consumers that the test puts into `scripted.lists`.
+ */
+async function browse(page: Page, hash: string, cycle: readonly Partial<Entry>[] = [{}]): Promise<void> {
+  await script(
+    page,
+    (source, fields) => {
+      const [entries, reader] = [source.entries.bind(source), source.reader.bind(source)];
+      source.lists = { streams: [], consumers: [] };
+      source.entries = (...range) =>
+        entries(...range).then((all) => all.map((each) => ({ ...each, ...fields[(each.seq - 1) % fields.length] })));
+      source.reader = (...given) =>
+        Object.assign(reader(...given), {
+          streams: () => Promise.resolve({ streams: source.lists.streams, next: null }),
+          consumers: () => Promise.resolve({ consumers: source.lists.consumers, incomplete: null }),
+        });
+    },
+    cycle,
+  );
+  await page.evaluate((to) => location.assign(to), hash);
+}
+
+const setLists = (page: Page, lists: object): Promise<unknown> =>
+  script(page, (source, given) => Object.assign(source.lists, given), lists);
+
+testInBrowser('a repeated search or jump reads again', async () => {
+  await site.visit(logOf(8), {}, async (page) => {
+    await browse(page, '#/streams?prefix=cart');
+    await page.getByText('No streams found').waitFor();
+    for (const [stream, button] of Object.entries({ 'cart-1': 'Search', 'cart-2': 'Refresh' })) {
+      await setLists(page, { streams: [{ stream, version: 1, seq: 8, firstVersion: 1, position: null }] });
+      await page.getByRole('button', { name: button }).click();
+      await page.getByRole('link', { name: stream }).waitFor();
+    }
+
+    await page.getByRole('link', { name: 'Messages' }).click();
+    await page.getByLabel('Jump to').selectOption('time');
+    await page.getByLabel('Target time').fill('2999-01-31T09:00');
+    for (const head of [8, 9]) {
+      await show(page, logOf(head));
+      await page.getByRole('button', { name: 'Go', exact: true }).click();
+      await page.getByRole('region', { name: `Entry ${head}` }).waitFor();
+    }
+
+    await page.evaluate('globalThis.working = scripted.entries; scripted.entries = () => new Promise(() => {}); null');
+    await page.getByLabel('Search text').fill('message 4');
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'Cancel' }).click();
+    await page.evaluate('scripted.entries = working; null');
+    await page.getByRole('button', { name: 'Apply' }).click();
+    await page.getByText('1 of 9 entries match').waitFor();
+    expect(await page.getByText('Cancelled').count()).toBe(0);
+  });
+});
