@@ -72,3 +72,16 @@ testInBrowser('a repeated search or jump reads again', async () => {
     expect(await page.getByText('Cancelled').count()).toBe(0);
   });
 });
+
+testInBrowser('spaces around a filter or a seq are ignored', async () => {
+  await site.visit(logOf(2), {}, async (page) => {
+    await browse(page, '#/messages', [{ type: 'paid', headers: { tenant: 'acme inc' } }, {}]);
+    await page.getByLabel('Type', { exact: true }).fill(' paid ');
+    await page.getByLabel('Header').fill(' tenant :  acme inc ');
+    await page.keyboard.press('Enter');
+    expect(new URL(page.url()).hash).toBe('#/messages?type=paid&header=tenant%3Aacme+inc');
+    await page.getByLabel('Target seq').fill(' 1 ');
+    await page.keyboard.press('Enter');
+    await page.getByRole('region', { name: 'Entry 1' }).waitFor();
+  });
+});

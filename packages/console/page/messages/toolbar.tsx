@@ -9,7 +9,7 @@ import { type Address, go, type Selection, selectionOf } from './address';
 
 /** The attributes of the input field for each kind of jump. */
 const TARGETS = {
-  seq: { type: 'text', inputMode: 'numeric', pattern: '#?[1-9][0-9,]{0,14}', title: 'A whole number of 1 or more' },
+  seq: { type: 'text', inputMode: 'numeric', pattern: ' *#?[1-9][0-9,]{0,14} *', title: 'A whole number of 1 or more' },
   id: { type: 'text' },
   time: { type: 'datetime-local', step: 1, max: '9999-12-31T23:59:59' },
 } as const;
@@ -29,11 +29,13 @@ export function submitted(event: SubmitEvent): (name: string) => string | undefi
 export function Toolbar({ address, head }: { readonly address: Address; readonly head: number }) {
   const filter = (event: SubmitEvent): void => {
     const field = submitted(event);
+    // A search is literal, so its spaces count. A filter needs an exact value, which a stray space would miss.
     const q = field('q');
-    const names = { stream: field('stream')?.trim(), prefix: field('prefix')?.trim(), type: field('type') };
+    const trimmed = (name: string): string | undefined => field(name)?.trim();
+    const names = { stream: trimmed('stream'), prefix: trimmed('prefix'), type: trimmed('type') };
     // The filter needs `NAME:VALUE`. Users also type `NAME=VALUE` as on the command line, or copy
     // `name: value` from an entry.
-    const header = field('header')?.replace(/^\s*([^:=\s]*)(?:=|: ?)/, '$1:');
+    const header = trimmed('header')?.replace(/^([^:=\s]*)\s*[:=]\s*/, '$1:');
     // A search puts the current head into the URL as `from`. Opening that URL later repeats the same search,
     // whereas pressing Apply again includes the entries that were appended since.
     go({ ...names, header, positions: address.positions, q, from: q === undefined ? undefined : head });
