@@ -34,7 +34,7 @@ export async function* matchesByReading(
   yield { next: isDescending && entriesBefore > 0 ? 'trimmed' : 'none' };
 }
 
-function isMatch(entry: Entry, { prefix, type, header, positions }: EntryFilter): boolean {
+export function isMatch(entry: Entry, { prefix, type, header, positions }: EntryFilter): boolean {
   if (prefix !== undefined && entry.stream?.startsWith(prefix) !== true) return false;
   if (type !== undefined && entry.type !== type) return false;
   if (header !== undefined && !Object.entries(entry.headers ?? {}).some((pair) => pair.join(':') === header))

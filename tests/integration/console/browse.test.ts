@@ -85,3 +85,17 @@ testInBrowser('spaces around a filter or a seq are ignored', async () => {
     await page.getByRole('region', { name: 'Entry 1' }).waitFor();
   });
 });
+
+testInBrowser('an open entry that the filters exclude says so, and links to the whole log', async () => {
+  await site.visit(logOf(4), {}, async (page) => {
+    await browse(page, '#/messages?type=paid&seq=3', [{ type: 'paid' }, { position: 1 }]);
+    const note = page.getByText('The filters hide this entry');
+    await page.getByRole('region', { name: 'Entry 3' }).getByText('message 3').waitFor();
+    expect(await note.count()).toBe(0);
+    await page.getByLabel('Target seq').fill('2');
+    await page.keyboard.press('Enter');
+    await note.getByRole('link').click();
+    await page.locator('tr[aria-current=true]').getByText('message 2').waitFor();
+    expect(await note.count()).toBe(0);
+  });
+});

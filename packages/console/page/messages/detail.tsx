@@ -8,9 +8,10 @@ import type { ClusterView, NodeView } from '#console/model/view';
 import { count, timestamp } from '../format';
 import { Acks } from '../parts/acks';
 import { History } from '../parts/history';
-import { type Address, go } from './address';
+import { type Address, filterOf, go, linkTo } from './address';
 import { formatJson } from './format-json';
 import { holdersOf } from './reads/replicas';
+import { isListed } from './reads/scan';
 import { Refused } from './refused';
 import { useRead } from './use-read';
 
@@ -58,6 +59,12 @@ export function Detail({ view, node, address, seq }: DetailProps) {
       {entry === null && <p class="empty">There is no such entry. The log ends at seq {count(node.applied)}.</p>}
       {entry && (
         <>
+          {!isListed(entry, { stream: address.stream, filter: filterOf(address), text: address.q }) && (
+            <p class="messages-note" role="status">
+              The filters hide this entry from the list.{' '}
+              <a href={linkTo({ seq, positions: 'true' })}>Show it in the whole log</a>
+            </p>
+          )}
           <Fields fields={fieldsOf(entry)} />
           {entry.headers !== undefined && (
             <>

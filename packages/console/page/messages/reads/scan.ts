@@ -6,6 +6,7 @@
  * of each message.
  */
 
+import { isMatch } from '#console/model/local-filter';
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from '#console/model/log-reader';
 import { isErased, writerOf } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
@@ -159,6 +160,12 @@ export async function newerPage(reader: LogReader, { from, stream, filter }: Sca
 /** Returns a case-insensitive pattern that matches the text literally, and captures it as the only group. */
 export function patternOf(text: string): RegExp {
   return new RegExp(`(${text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')})`, 'iu');
+}
+
+/** Returns whether a scan with these filters and this search text would list the entry. */
+export function isListed(entry: Entry, { stream, filter = {}, text = '' }: Omit<ScanQuery, 'from'>): boolean {
+  const isInStream = stream === undefined || entry.stream === stream;
+  return isInStream && isMatch(entry, filter) && matches(entry, patternOf(text));
 }
 
 function matches({ message, stream = '', type = '', headers = {} }: Entry, pattern: RegExp): boolean {
