@@ -99,3 +99,13 @@ testInBrowser('an open entry that the filters exclude says so, and links to the 
     expect(await note.count()).toBe(0);
   });
 });
+
+testInBrowser('an empty list names the part of the log that was searched', async () => {
+  await site.visit(logOf(7_000), {}, async (page) => {
+    await browse(page, '#/messages?type=unused');
+    await page.getByText('No entries found so far.').waitFor();
+    await page.getByText('Scanned back to seq 1,001.').waitFor();
+    await page.getByRole('button', { name: 'Older' }).click();
+    await page.getByText('No entries found up to seq 1,000.').waitFor();
+  });
+});

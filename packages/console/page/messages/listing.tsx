@@ -55,6 +55,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const older = page?.older;
   const top = rows[0]?.seq ?? from;
   const isSearching = hasSearchText && page?.progress !== 1 && !isCancelled && refusal === undefined;
+  const hasStoppedEarly = page?.isUnfinished === true || (page?.progress === 1 && rows.length === 0);
   const followStatus = isFollowing && held === undefined ? 'Following the log' : 'Paused';
   const status = hasSearchText ? searchStatus(page) : followStatus;
   const showNewer = (): Promise<boolean> =>
@@ -107,9 +108,9 @@ export function Listing({ view, node, address }: ListingProps) {
         />
       )}
       {rows.length === 0 && refusal === undefined && !isCancelled && (
-        <p class="empty first">{page?.progress === 1 ? 'No entries found.' : 'Reading…'}</p>
+        <p class="empty first">{emptyText(page, from < node.applied ? from : null)}</p>
       )}
-      {page?.isUnfinished && typeof older === 'number' && (
+      {hasStoppedEarly && typeof older === 'number' && (
         <p class="messages-note">Scanned back to seq {count(older + 1)}. Older entries may match too.</p>
       )}
       {older === 'trimmed' && refusal === undefined && (
@@ -117,6 +118,16 @@ export function Listing({ view, node, address }: ListingProps) {
       )}
     </div>
   );
+}
+
+/**
+ * Returns the text for a page without rows, which claims nothing about entries that were not examined.
+ * @param newest the seq at which the scan began, or null if that is the end of the log
+ */
+function emptyText(page: Scan | undefined, newest: number | null): string {
+  if (page?.progress !== 1) return 'Reading…';
+  if (typeof page.older === 'number') return 'No entries found so far.';
+  return newest === null ? 'No entries found.' : `No entries found up to seq ${count(newest)}.`;
 }
 
 function searchStatus(page: Scan | undefined): string {
