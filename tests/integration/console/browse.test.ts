@@ -109,3 +109,22 @@ testInBrowser('an empty list names the part of the log that was searched', async
     await page.getByText('No entries found up to seq 1,000.').waitFor();
   });
 });
+
+testInBrowser('the list follows the log exactly while its button offers to pause', async () => {
+  await site.visit(logOf(2), {}, async (page) => {
+    await browse(page, '#/messages?stream=orders', [{ stream: 'orders' }]);
+    const name = page.getByRole('table').getByRole('link', { name: 'orders' }).first();
+    await name.click();
+    await show(page, logOf(3));
+    await page.getByRole('cell', { name: 'message 3' }).waitFor();
+    expect(await page.locator('.messages-bar > *').allTextContents()).toEqual(
+      expect.arrayContaining(['Pause', 'Following the log']),
+    );
+
+    await name.focus();
+    await page.getByText('Paused').waitFor();
+    await show(page, logOf(4));
+    await page.getByRole('button', { name: 'Follow' }).click();
+    await page.getByRole('cell', { name: 'message 4' }).waitFor();
+  });
+});

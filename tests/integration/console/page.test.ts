@@ -461,7 +461,7 @@ testInBrowser('a click opens the row that was pressed, however the log grows mea
     await page.getByRole('cell', { name: 'message 7' }).hover({ force: true });
     await page.mouse.down();
     await show(page, { ...HEALTHY, head: 20, nodes: HEALTHY.nodes.map((node) => ({ ...node, applied: 20 })) });
-    await page.waitForFunction(() => scripted.asked.some(([name, , , limit]) => name === 'entries' && limit === 20));
+    await page.getByRole('button', { name: 'Newer', disabled: false }).waitFor();
     await page.mouse.up();
     await page.getByRole('region', { name: 'Entry 7' }).waitFor();
   });

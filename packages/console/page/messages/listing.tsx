@@ -1,5 +1,5 @@
 /** Shows one page of entries or search results, with buttons to follow, to page and to cancel a search. */
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { ClusterView, NodeView } from '#console/model/view';
 import { count } from '../format';
 import { useConsole } from '../state/console-state';
@@ -31,7 +31,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const search = useMemo(() => [selectionKey, text, address.from], [selectionKey, text, address.from, repeats.value]);
   const [cancelledSearch, setCancelledSearch] = useState<unknown>();
   const isCancelled = cancelledSearch === search;
-  const { value: latest, refusal } = useRead<Scan>({
+  const { value: page, refusal } = useRead<Scan>({
     node,
     // `useRead` discards its result when the subject changes. The Pause button sets `address.from`, and must
     // keep the rows and the scroll position. So `address.from` is part of the subject only in a search.
@@ -43,12 +43,6 @@ export function Listing({ view, node, address }: ListingProps) {
     isCancelled,
     run: (reader, report) => scan(reader, { from, stream, text, filter }, report),
   });
-  // While a row has the focus, the rows stay in place. A click whose press and release met different rows
-  // would open nothing, and a focused row that left the page would take the keyboard's position with it.
-  const [held, setHeld] = useState<Scan>();
-  const link = linkTo(address);
-  useEffect(() => setHeld(undefined), [link]);
-  const page = (isFollowing ? held : undefined) ?? latest;
   // The page may have been read before a trim, so rows outside the node's current range are hidden.
   const rows = page?.rows.filter(({ seq }) => seq >= node.first && seq <= node.applied) ?? [];
   // `older` is the seq at which the next older page starts, or 'none' or 'trimmed' if there is no such page.
@@ -56,7 +50,7 @@ export function Listing({ view, node, address }: ListingProps) {
   const top = rows[0]?.seq ?? from;
   const isSearching = hasSearchText && page?.progress !== 1 && !isCancelled && refusal === undefined;
   const hasStoppedEarly = page?.isUnfinished === true || (page?.progress === 1 && rows.length === 0);
-  const followStatus = isFollowing && held === undefined ? 'Following the log' : 'Paused';
+  const followStatus = isFollowing ? 'Following the log' : 'Paused';
   const status = hasSearchText ? searchStatus(page) : followStatus;
   const showNewer = (): Promise<boolean> =>
     state.act(async (source) => {
@@ -66,8 +60,13 @@ export function Listing({ view, node, address }: ListingProps) {
       // the page moves to the end of the log.
       go({ ...selection, from: next > from ? next : node.applied });
     });
-  // While the listing follows the log, `Table` gets an address with `from` set. It builds each entry's link
-  // from that address, so opening an entry pauses the listing at the rows that are shown.
+  // `Table` builds each entry's link from this address, so opening an entry keeps the rows that are shown.
+  const paused = isFollowing ? { ...address, from: top } : address;
+  // The focus on a row pauses the listing. A click whose press and release met different rows would open
+  // nothing, and a focused row that left the page would take the keyboard's position with it.
+  const pause = (): void => {
+    if (isFollowing) location.replace(linkTo(paused));
+  };
   return (
     <div class="messages-listing">
       <div class="messages-bar">
@@ -99,14 +98,7 @@ export function Listing({ view, node, address }: ListingProps) {
         )}
       </div>
       <Refused refusal={refusal} />
-      {rows.length > 0 && (
-        <Table
-          view={view}
-          rows={rows}
-          address={isFollowing ? { ...address, from: top } : address}
-          onFocus={(hasFocus) => setHeld(hasFocus ? page : undefined)}
-        />
-      )}
+      {rows.length > 0 && <Table view={view} rows={rows} address={paused} onFocus={pause} />}
       {rows.length === 0 && refusal === undefined && !isCancelled && (
         <p class="empty first">{emptyText(page, from < node.applied ? from : null)}</p>
       )}

@@ -13,20 +13,15 @@ interface TableProps {
   readonly view: ClusterView;
   readonly rows: readonly Row[];
   readonly address: Address;
-  /** Called when a link in the table gets the focus, and when the focus leaves the table. */
-  readonly onFocus: (hasFocus: boolean) => void;
+  /** Called when a link in the table gets the focus. */
+  readonly onFocus: () => void;
 }
 
 export function Table({ view, rows, address, onFocus }: TableProps) {
   const nodes = membersOf(view);
   const hasWriters = rows.some(({ writer }) => writer !== undefined);
   return (
-    <table
-      class="messages-table"
-      aria-label="Entries, newest first"
-      onFocusIn={() => onFocus(true)}
-      onFocusOut={({ currentTarget, relatedTarget }) => onFocus(currentTarget.contains(relatedTarget as Node | null))}
-    >
+    <table class="messages-table" aria-label="Entries, newest first" onFocusIn={onFocus}>
       <thead>
         <tr>
           {['Seq', 'Time', 'Stream', 'Version', 'Type', ...(hasWriters ? ['Writer'] : []), 'Message', 'Held by'].map(
