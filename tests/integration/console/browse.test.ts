@@ -128,3 +128,32 @@ testInBrowser('the list follows the log exactly while its button offers to pause
     await page.getByRole('cell', { name: 'message 4' }).waitFor();
   });
 });
+
+testInBrowser('long names leave room for the message, and the table stays beside the open entry', async () => {
+  const names = {
+    stream: 'orders.order-7c9e6679-7425-40de-944b-e07fc1f90ae0',
+    version: 1,
+    type: 'com.example.orders.PaymentAuthorised.v1',
+  };
+  const headers = { 'rlog-writer': 'payments-service-of-the-european-region' };
+  await site.visit(logOf(1_234_567), {}, async (page) => {
+    await browse(page, '#/messages', [names, { ...names, headers }]);
+    for (const hash of ['#/messages', '#/messages?seq=1234567']) {
+      await page.evaluate((to) => location.assign(to), hash);
+      await page.locator(hash.includes('seq') ? '.entry pre' : '.messages-preview >> nth=0').waitFor();
+      for (const width of [1440, 1280, 1180, 1000, 760, 360]) {
+        await page.setViewportSize({ width, height: 900 });
+        const { messagePx, overhangPx } = await page.locator('.messages-listing').evaluate((listing) => ({
+          messagePx: listing.querySelector('.messages-preview').clientWidth,
+          overhangPx: listing.scrollWidth - listing.clientWidth,
+        }));
+        expect({ hash, width, overhangPx, hasRoom: messagePx >= 180 }).toEqual({
+          hash,
+          width,
+          overhangPx: 0,
+          hasRoom: true,
+        });
+      }
+    }
+  });
+});

@@ -21,7 +21,11 @@ export function Table({ view, rows, address, onFocus }: TableProps) {
   const nodes = membersOf(view);
   const hasWriters = rows.some(({ writer }) => writer !== undefined);
   return (
-    <table class="messages-table" aria-label="Entries, newest first" onFocusIn={onFocus}>
+    <table
+      class={`messages-table${hasWriters ? ' has-writers' : ''}`}
+      aria-label="Entries, newest first"
+      onFocusIn={onFocus}
+    >
       <thead>
         <tr>
           {['Seq', 'Time', 'Stream', 'Version', 'Type', ...(hasWriters ? ['Writer'] : []), 'Message', 'Held by'].map(
