@@ -1,12 +1,11 @@
 /** Shows the table of consumers in the Streams view, and refreshes it periodically. */
 
-import type { ConsumerInfo } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
-import { prefixesOf } from '#protocol/consumer-input';
 import { count, duration } from '../format';
 import { linkTo } from '../messages/address';
 import { Refused } from '../messages/refused';
 import { useRead } from '../messages/use-read';
+import { inputText } from './input';
 import { CONSUMERS_MAX, type Consumer } from './progress';
 import { useClock } from './use-clock';
 import { useConsumers } from './use-consumers';
@@ -101,11 +100,4 @@ function activeText(active: boolean | null): string {
 function ageText(waitingMs: number | null): string {
   if (waitingMs === null) return 'unknown';
   return waitingMs === 0 ? 'none' : duration(waitingMs);
-}
-
-function inputText(input: ConsumerInfo['input']): string {
-  if (input === null) return 'an unknown input';
-  const { stream, prefix, types } = input;
-  const parts = [stream, prefix && `streams ${prefixesOf(input).join('…, ')}…`, types && `types ${types.join(', ')}`];
-  return parts.filter(Boolean).join('; ') || 'the whole log';
 }
