@@ -157,3 +157,23 @@ testInBrowser('long names leave room for the message, and the table stays beside
     }
   });
 });
+
+testInBrowser("a consumer's input is named, and linked if the filters can express it", async () => {
+  await site.visit(logOf(1), {}, async (page) => {
+    await browse(page, '#/', [{ stream: 'mail', version: 1, position: 0 }]);
+    const consumer = { name: 'mail', position: 0, lag: 0, lagExact: true, waitingMs: 0, trimmed: false, active: true };
+    const inputs = [
+      [{ prefix: 'order-' }, 'streams order-…', ['#/messages?prefix=order-']],
+      [{ types: ['paid'] }, 'types paid', ['#/messages?type=paid']],
+      [{ stream: 'orders', types: ['paid', 'sent'] }, 'orders; types paid, sent', []],
+      [{}, 'the whole log', ['#/messages']],
+    ] as const;
+    for (const [input, text, links] of inputs) {
+      await setLists(page, { consumers: [{ ...consumer, input }] });
+      await page.evaluate("location.hash = '#/messages?stream=mail'");
+      const fact = page.getByRole('listitem').filter({ hasText: `Reads ${text}` });
+      await fact.waitFor();
+      expect(await fact.getByRole('link').evaluateAll((all) => all.map(({ hash }) => hash))).toEqual(links);
+    }
+  });
+});

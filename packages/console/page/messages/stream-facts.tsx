@@ -1,12 +1,12 @@
 /** Shows a stream's version and, for a consumer's stream, its position and lag. */
 
 import type { NodeView } from '#console/model/view';
-import { prefixesOf } from '#protocol/consumer-input';
+import type { ConsumerInput } from '#protocol/consumer-input';
 import { count } from '../format';
 import { Waiting } from '../streams/consumers';
+import { inputLink, inputText } from '../streams/input';
 import { useClock } from '../streams/use-clock';
 import { useConsumers } from '../streams/use-consumers';
-import { linkTo } from './address';
 import { Refused } from './refused';
 import { useRead } from './use-read';
 
@@ -57,13 +57,7 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
               {count(consumer.lag)}
             </b>
           </li>
-          {consumer.input !== null && (
-            <li>
-              Reads <a href={linkTo({ stream: consumer.input.stream })}>{consumer.input.stream ?? 'the whole log'}</a>
-              {consumer.input.prefix !== undefined && `, streams ${prefixesOf(consumer.input).join('…, ')}…`}
-              {consumer.input.types !== undefined && `, types ${consumer.input.types.join(', ')}`}
-            </li>
-          )}
+          {consumer.input !== null && <Input input={consumer.input} />}
           {consumer.lag > 0 && (
             <li>
               Waiting <Waiting consumer={consumer} />
@@ -73,4 +67,10 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
       )}
     </ul>
   );
+}
+
+function Input({ input }: { readonly input: ConsumerInput }) {
+  const text = <bdi>{inputText(input)}</bdi>;
+  const link = inputLink(input);
+  return <li>Reads {link === null ? text : <a href={link}>{text}</a>}</li>;
 }
