@@ -1,5 +1,6 @@
 /** Derives what the panels show about a node: the word and tone for its state, its positions and its lag. */
 import type { ClusterView, NodeState, NodeView } from '#console/model/view';
+import { duration } from '../format';
 
 /**
  * The class of a state, which decides its colour and the shape of its mark: a disc for `good`, a triangle for
@@ -99,4 +100,12 @@ export function lagOf(node: NodeView, { master, quorum, head }: ClusterView): nu
   // `acked`. Using `applied` alone would overstate the lag.
   const position = node.state === 'Healthy' ? Math.max(node.applied, node.acked ?? 0) : node.applied;
   return Math.max(0, head - position);
+}
+
+/** Returns a sentence about the master's last contact with another node. */
+export function contactNoteOf(node: NodeView, { master, closed }: ClusterView): string {
+  if (closed === undefined) return 'It is not known when the master last saw it.';
+  if (master === null) return node.state === 'stopped' ? 'It is not running.' : 'No master is in contact with it.';
+  if (node.lastSeenMs === null) return 'Not seen by the master yet.';
+  return node.lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(node.lastSeenMs)} ago.`;
 }

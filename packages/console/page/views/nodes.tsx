@@ -1,10 +1,10 @@
 /** Shows a card for each node, with its role, its state and its positions in the log. */
 import type { ClusterView, NodeView } from '#console/model/view';
-import { count, dayAndTime, duration, rate } from '../format';
+import { count, dayAndTime, rate } from '../format';
 import { NodeName } from '../parts/node-name';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
-import { appearanceOf, inOrder, isShownActive, lagOf, positionsOf } from '../state/node-states';
+import { appearanceOf, contactNoteOf, inOrder, isShownActive, lagOf, positionsOf } from '../state/node-states';
 import { rateOf } from '../state/samples';
 
 export function Nodes({ view }: { readonly view: ClusterView }) {
@@ -82,7 +82,8 @@ function hasFaults({ faults }: NodeView): boolean {
 /**
  * Returns the most important sentence about the node. Every node gets one, so that cards keep their height.
  */
-function noteOf(node: NodeView, { head, master, closed }: ClusterView): string {
+function noteOf(node: NodeView, view: ClusterView): string {
+  const { head, master } = view;
   if (node.trouble !== null) return node.trouble;
   if (node.foreignLog !== null) return `It holds the log ${node.foreignLog}.`;
   // `differsAt` is 0 while the first differing entry is still being located.
@@ -91,8 +92,5 @@ function noteOf(node: NodeView, { head, master, closed }: ClusterView): string {
   if (node.state === 'removed') return 'It is no longer a member of the log.';
   if (node.state === 'unreported') return 'This page cannot read its state.';
   if (node.id === master) return node.holdsLock ? 'Leads the log and holds its lock.' : 'Leads the log.';
-  if (closed === undefined) return 'It is not known when the master last saw it.';
-  if (master === null) return node.state === 'stopped' ? 'It is not running.' : 'No master is in contact with it.';
-  if (node.lastSeenMs === null) return 'Not seen by the master yet.';
-  return node.lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(node.lastSeenMs)} ago.`;
+  return contactNoteOf(node, view);
 }
