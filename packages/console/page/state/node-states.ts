@@ -1,4 +1,5 @@
 /** Derives what the panels show about a node: the word and tone for its state, its positions and its lag. */
+import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView, NodeState, NodeView } from '#console/model/view';
 import { duration } from '../format';
 
@@ -104,8 +105,13 @@ export function lagOf(node: NodeView, { master, quorum, head }: ClusterView): nu
 
 /** Returns a sentence about the master's last contact with another node. */
 export function contactNoteOf(node: NodeView, { master, closed }: ClusterView): string {
+  const { state, isMember, lastSeenMs } = node;
+  if (lastSeenMs !== null)
+    return lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(lastSeenMs)} ago.`;
+  if (state === 'stopped') return 'It is not running.';
   if (closed === undefined) return 'It is not known when the master last saw it.';
-  if (master === null) return node.state === 'stopped' ? 'It is not running.' : 'No master is in contact with it.';
-  if (node.lastSeenMs === null) return 'Not seen by the master yet.';
-  return node.lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(node.lastSeenMs)} ago.`;
+  if (master === null) return 'No master is in contact with it.';
+  if (isMember === false) return 'It is not a member of the log.';
+  // A master knows nothing of the contacts before its election, so the node may even have been the master.
+  return `Not seen since ${nodeLabel(master)} became the master.`;
 }
