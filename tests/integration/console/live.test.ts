@@ -7,6 +7,7 @@ import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster } from '#tests/support/real/cluster';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
+import { backUpToFile, failToBackUp } from './backup-to-file';
 import { browseMessages } from './browse-messages';
 
 /** Would be an element, and run, if it were not text. */
@@ -91,21 +92,6 @@ async function untilOpenNodeLeads(cluster): Promise<void> {
   });
 }
 
-/** Streams a backup to disk. A file of the origin stands in for the native dialog, which no test can operate. */
-async function backUpToFile(page: Page): Promise<Buffer> {
-  await page.reload();
-  const handle = await page.evaluateHandle(async () => {
-    const file = await (await navigator.storage.getDirectory()).getFileHandle('backup', { create: true });
-    Object.assign(globalThis, { showSaveFilePicker: async () => file });
-    return file;
-  });
-  await page.getByRole('button', { name: 'Download backup' }).click();
-  await page.getByText('Backup complete').waitFor();
-  return Buffer.from(
-    await handle.evaluate(async (file) => [...new Uint8Array(await (await file.getFile()).arrayBuffer())]),
-  );
-}
-
 /** Downloads a backup as a browser without a file picker does. */
 async function backUp(page: Page): Promise<Buffer> {
   await page.evaluate('showSaveFilePicker = undefined');
@@ -152,6 +138,8 @@ testInBrowser(
         .getByText(/\d [MGT]iB/)
         .waitFor();
       expect(decodeEnd(await backUp(admin))?.end).toMatchObject({ entries: 1 });
+      await admin.reload();
+      await failToBackUp(admin);
       expect(decodeEnd(await backUpToFile(admin))?.end).toMatchObject({ entries: 1 });
       // First to the node that proxies the request, then back.
       for (const node of ['secondary-2', 'master']) {

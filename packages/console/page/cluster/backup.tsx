@@ -4,7 +4,7 @@ import type { BackupProgress, Operator } from '#console/model/operator';
 import type { ClusterView } from '#console/model/view';
 import { count, sentence } from '../format';
 import { Panel } from '../parts/panel';
-import { openBackupFile } from './backup-file';
+import { type BackupFile, chooseBackupFile, hasSaveDialog } from './backup-file';
 import { bytes } from './units';
 
 // This state lives outside the component, because a download continues while another view is open.
@@ -19,8 +19,13 @@ async function download(operator: Operator, logName: string, linearizable: boole
   const onProgress = (latest: BackupProgress): void => {
     progress.value = latest;
   };
+  // A closed tab would end the download, and could not delete the empty file.
+  const askBeforeLeaving = (event: Event): void => event.preventDefault();
+  addEventListener('beforeunload', askBeforeLeaving);
+  let chosen: BackupFile | undefined;
   try {
-    const file = await openBackupFile(`${logName}-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.backup`);
+    chosen = await chooseBackupFile(`${logName}-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.backup`);
+    const file = await chosen.open();
     const seq = await operator.backUp({ linearizable, file, signal: controller.signal, onProgress });
     outcome.value = {
       tone: 'good',
@@ -28,11 +33,13 @@ async function download(operator: Operator, logName: string, linearizable: boole
     };
   } catch (error) {
     const { name, message } = error as Error;
+    const result = `Nothing was saved. ${(await chosen?.discard()) ?? ''}`.trim();
     outcome.value =
       controller.signal.aborted || name === 'AbortError'
-        ? { tone: 'idle', text: 'Cancelled. Nothing was saved.' }
-        : { tone: 'bad', text: `Backup failed: ${sentence(message)} Nothing was saved.` };
+        ? { tone: 'idle', text: `Cancelled. ${result}` }
+        : { tone: 'bad', text: `Backup failed: ${sentence(message)} ${result}` };
   } finally {
+    removeEventListener('beforeunload', askBeforeLeaving);
     running.value = null;
     progress.value = null;
   }
@@ -60,6 +67,7 @@ export function Backup({ view, operator }: { readonly view: ClusterView; readonl
           ? 'One file with every committed entry that the master retains.'
           : 'There is no quorum, so this copy may lack the latest commits.'}{' '}
         Check it with <code>rlog verify</code> and load it with <code>rlog restore</code>.
+        {hasSaveDialog() && ' Save it under a new name: the browser empties an existing file before the download.'}
       </p>
       {progress.value !== null && (
         <label class="quiet">
