@@ -128,13 +128,13 @@ async function browseStreams(page: Page, append: (data: object) => Promise<numbe
     await route.fulfill({ response, json });
   });
   // The backlog is old now, but the consumer has stored its position only a moment ago.
-  await page.route('**/messages?stream=billing*', async (route) => {
+  await page.route(/\/messages\?.*stream=billing/, async (route) => {
     const response = await route.fetch();
     const ts = new Date(Date.now() - movedAgoMs).toISOString();
     await route.fulfill({ response, body: (await response.text()).replace(/"ts":"[^"]*"/g, `"ts":"${ts}"`) });
   });
   await page.reload();
-  await consumers.getByRole('row', { name: /^billing .* \d\d s$|^billing .* min$/ }).waitFor();
+  await consumers.getByRole('row', { name: /^billing .* \d{2,} s$|^billing .* min$/ }).waitFor();
   movedAgoMs = 60_000;
   await page.reload();
   await consumers.getByRole('row', { name: /^billing .*, stalled$/ }).waitFor();
