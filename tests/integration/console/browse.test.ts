@@ -1,4 +1,4 @@
-/** The Messages and Streams views in a browser, on a log that the test gives. */
+/** The Messages, Streams and Cluster views in a browser, on a log that the test gives. */
 import type { Page } from 'playwright-core';
 import type { Entry } from '#console/model/log-reader';
 import type { ClusterView } from '#console/model/view';
@@ -56,11 +56,13 @@ testInBrowser('a repeated search or jump reads again', async () => {
     await page.getByRole('link', { name: 'Messages' }).click();
     await page.getByLabel('Jump to').selectOption('time');
     await page.getByLabel('Target time').fill('2999-01-31T09:00');
-    for (const head of [8, 9]) {
-      await show(page, logOf(head));
-      await page.getByRole('button', { name: 'Go', exact: true }).click();
-      await page.getByRole('region', { name: `Entry ${head}` }).waitFor();
-    }
+    const go = page.getByRole('button', { name: 'Go', exact: true });
+    await go.click();
+    await page.getByRole('region', { name: 'Entry 8' }).waitFor();
+    await show(page, logOf(9));
+    await page.getByRole('button', { name: 'Newer', disabled: false }).waitFor();
+    await go.click();
+    await page.getByRole('region', { name: 'Entry 9' }).waitFor();
 
     await page.evaluate('globalThis.working = scripted.entries; scripted.entries = () => new Promise(() => {}); null');
     await page.getByLabel('Search text').fill('message 4');
@@ -79,7 +81,7 @@ testInBrowser('spaces around a filter or a seq are ignored', async () => {
     await page.getByLabel('Type', { exact: true }).fill(' paid ');
     await page.getByLabel('Header').fill(' tenant :  acme inc ');
     await page.keyboard.press('Enter');
-    expect(new URL(page.url()).hash).toBe('#/messages?type=paid&header=tenant%3Aacme+inc');
+    expect(await page.evaluate('location.hash')).toBe('#/messages?type=paid&header=tenant%3Aacme+inc');
     await page.getByLabel('Target seq').fill(' 1 ');
     await page.keyboard.press('Enter');
     await page.getByRole('region', { name: 'Entry 1' }).waitFor();
