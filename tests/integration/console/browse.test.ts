@@ -179,3 +179,16 @@ testInBrowser("a consumer's input is named, and linked if the filters can expres
     }
   });
 });
+
+testInBrowser("a long node id leaves the members' actions within their panel", async () => {
+  const view = logOf(1);
+  await site.visit({ ...view, nodes: [...view.nodes, nodeView('node_'.repeat(12))] }, {}, async (page) => {
+    await page.getByRole('link', { name: 'Cluster' }).click();
+    await page.locator('.members').waitFor();
+    for (const width of [1280, 1000, 360]) {
+      await page.setViewportSize({ width, height: 900 });
+      const overhangPx = await page.locator('.area-members').evaluate((panel) => panel.scrollWidth - panel.clientWidth);
+      expect({ width, overhangPx }).toEqual({ width, overhangPx: 0 });
+    }
+  });
+});
