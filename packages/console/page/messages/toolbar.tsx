@@ -29,7 +29,7 @@ export function submitted(event: SubmitEvent): (name: string) => string | undefi
 export function Toolbar({ address, head }: { readonly address: Address; readonly head: number }) {
   const filter = (event: SubmitEvent): void => {
     const field = submitted(event);
-    // A search is literal, so its spaces count. A filter needs an exact value, which a stray space would miss.
+    // A search is literal, so its spaces count. With a stray space, a filter would find nothing.
     const q = field('q');
     const trimmed = (name: string): string | undefined => field(name)?.trim();
     const names = { stream: trimmed('stream'), prefix: trimmed('prefix'), type: trimmed('type') };
