@@ -19,14 +19,22 @@ export function findBrowser(): string | null {
 /**
  * The caller closes it. Rejects when there is none.
  * @param env more than this process has in its environment
+ * @param cachesPages enables the back/forward cache, which users have and Playwright turns off. A restored
+ *   page fires no `load` event, so `goBack` and `goForward` then need `waitUntil: 'commit'`.
  */
-export async function launchBrowser(env: Readonly<Record<string, string>> = {}): Promise<Browser> {
+export async function launchBrowser(
+  env: Readonly<Record<string, string>> = {},
+  { cachesPages = false }: { readonly cachesPages?: boolean } = {},
+): Promise<Browser> {
   const path = findBrowser();
   if (path === null) throw new Error(NO_BROWSER);
   // Its sandbox needs rights that containers, and root, do not have. Only pages of ours are opened.
   // Without a GPU, it would emulate one on the CPU.
   const args = ['--no-sandbox', '--disable-gpu'];
-  return chromium.launch({ executablePath: path, args, env: { ...process.env, ...env } });
+  // The headless shell, unlike Chromium, has that cache only on request.
+  if (cachesPages) args.push('--enable-bfcache');
+  const ignoreDefaultArgs = cachesPages ? ['--disable-back-forward-cache'] : [];
+  return chromium.launch({ executablePath: path, args, ignoreDefaultArgs, env: { ...process.env, ...env } });
 }
 
 function isProgram(place: string): boolean {

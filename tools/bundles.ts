@@ -86,7 +86,11 @@ const SWAGGER_UI = ['swagger-ui-bundle.js', 'swagger-ui.css', 'swagger-ui-bundle
  * @throws Error with the complaints of esbuild
  */
 export function bundleApiDocs(root: string): void {
-  const sources = ['packages/console/api-docs', 'packages/console/model/pasted-token.ts'];
+  const sources = [
+    'packages/console/api-docs',
+    'packages/console/model/pasted-token.ts',
+    'packages/console/live/tab-token.ts',
+  ];
   const files = { sources, entry: 'packages/console/api-docs/main.ts', outfile: 'dist/api-docs/api-docs.js' };
   bundle(root, files, { ...ES_MODULE, format: 'iife' });
   for (const name of SWAGGER_UI) {

@@ -6,7 +6,9 @@
  * in the same tab.
  */
 import './api-docs.css';
-import { pastedToken, tokenFault } from '#console/model/pasted-token';
+import { followTabToken, restartPage, TOKEN_KEY } from '#console/live/tab-token';
+import { tokenFault } from '#console/model/pasted-token';
+import { checkToken, type Session } from './check-token';
 import { foldParameters } from './fold-parameters';
 import { ndjsonExamples } from './ndjson-examples';
 import { type Node, send } from './send';
@@ -22,10 +24,9 @@ interface Viewer {
 
 declare const SwaggerUIBundle: (options: object) => Viewer;
 
-/** The token's key in `sessionStorage`. The console uses the same key (../live/live-source.ts). */
-const TOKEN_KEY = 'rlog.token';
-
 const baseUrl = new URL('..', (document.currentScript as HTMLScriptElement).src).href;
+/** The token that the node has accepted from this page, or null if there is none. */
+let accepted: string | null = null;
 /** The paths of the node's OpenAPI document. The object is empty until the document has been loaded. */
 let paths: Document['paths'] = {};
 
@@ -43,70 +44,72 @@ function matchesTemplate(path: string, template: string): boolean {
 }
 
 /** Returns a placeholder document that only says why the real document is missing. */
-function notice(description: string): Document {
+function notice(reason: string): Document {
+  const description = `${reason} Click **Authorize** to enter a token, or reload the page.`;
   const components = { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } };
   const info = { title: 'replicated-log', version: '', description };
   return { openapi: '3.1.0', info, paths: {}, components } as Document;
 }
 
-/** Loads the node's document. The token is kept only if the node accepts it, so a typo replaces none. */
-async function load(token: string | null): Promise<Document> {
-  if (token !== null && tokenFault(token) !== null)
-    return notice('The token was refused, because tokens are plain ASCII: click **Authorize**.');
+/**
+ * Loads the node's document, or resolves with the reason why that has failed. The token is kept only if the
+ * node accepts it.
+ */
+async function load(token: string | null): Promise<Document | string> {
+  const fault = token === null ? null : tokenFault(token);
+  if (fault !== null) return fault;
   try {
     const headers = token === null ? {} : { Authorization: `Bearer ${token}` };
     const response = await fetch(`${baseUrl}openapi.json`, { headers });
-    if (response.status === 401)
-      return notice(`${token === null ? 'This node needs a token' : 'The token was refused'}: click **Authorize**.`);
-    if (!response.ok) return notice(`\`openapi.json\` returned ${response.status}. Reload the page to retry.`);
+    if (response.status === 401) return token === null ? 'This node needs a token.' : 'The token was refused.';
+    if (!response.ok) return `The request for openapi.json returned ${response.status}.`;
     const served = (await response.json()) as Document;
     if (token !== null) sessionStorage.setItem(TOKEN_KEY, token);
+    accepted = token;
+    paths = served.paths;
     // The document can name a server at another origin, such as PUBLIC_URL. The page is not allowed to call
     // other origins, so this node replaces that server.
-    const loaded = { ...served, servers: [{ url: baseUrl.slice(0, -1) }] };
-    paths = loaded.paths;
-    return loaded;
+    return { ...served, servers: [{ url: baseUrl.slice(0, -1) }] } as Document;
   } catch {
-    return notice('`openapi.json` could not be loaded. Check the token, or reload the page.');
+    return 'The node does not answer.';
   }
 }
 
-/** A plugin of Swagger UI that keeps the token, and loads the document with it. */
-function keepToken(show: (shown: Document) => void): object {
-  const authorize = (original: (given: unknown) => unknown) => (given: { token?: { value?: string } }) => {
-    const token = pastedToken(given.token?.value ?? '');
-    const isShown = Object.keys(paths).length > 0;
-    if (token !== sessionStorage.getItem(TOKEN_KEY)) void load(token).then((loaded) => isShown || show(loaded));
-    return original({ token: { ...given.token, value: token } });
-  };
-  const logout = (original: (given: unknown) => unknown) => (given: unknown) => {
-    sessionStorage.removeItem(TOKEN_KEY);
-    return original(given);
-  };
-  return { statePlugins: { auth: { wrapActions: { authorize, logout } } } };
+async function signIn(token: string, viewer: Viewer): Promise<string | null> {
+  if (token === accepted) return null;
+  const loaded = await load(token);
+  if (typeof loaded === 'string') return loaded;
+  viewer.specActions.updateSpec(JSON.stringify(loaded));
+  return null;
+}
+
+/** The reload also discards the responses and the curl commands, which print the token. */
+function signOut(): void {
+  sessionStorage.removeItem(TOKEN_KEY);
+  restartPage();
 }
 
 async function start(): Promise<void> {
+  const loaded = await load(sessionStorage.getItem(TOKEN_KEY));
+  const session: Session = { signIn: (token) => signIn(token, viewer), signOut };
   const viewer: Viewer = SwaggerUIBundle({
     dom_id: '#swagger-ui',
-    spec: await load(sessionStorage.getItem(TOKEN_KEY)),
-    plugins: [
-      foldParameters,
-      ndjsonExamples,
-      () => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown))),
-    ],
+    spec: typeof loaded === 'string' ? notice(loaded) : loaded,
+    plugins: [foldParameters, ndjsonExamples, checkToken(session)],
     // By default, Swagger UI would load a validator badge from swagger.io.
     validatorUrl: null,
     deepLinking: true,
     tryItOutEnabled: true,
     defaultModelsExpandDepth: 0,
     requestInterceptor: (request: object) =>
-      Object.assign(request, { userFetch: (url: string, init: RequestInit) => send(node, url, init) }),
+      Object.assign(request, {
+        userFetch: (url: string, init: RequestInit) => send(node, url, init),
+      }),
     onComplete: () => {
-      const token = sessionStorage.getItem(TOKEN_KEY);
-      if (token !== null) viewer.preauthorizeApiKey('token', token);
+      if (accepted !== null) viewer.preauthorizeApiKey('token', accepted);
     },
   });
 }
 
+followTabToken();
 void start();

@@ -24,6 +24,7 @@ import { detailOf, NodeRequests } from './node-requests';
 import { LiveOperator } from './operator';
 import { StateLink } from './state-link';
 import type { StateUpdate } from './state-stream';
+import { TOKEN_KEY } from './tab-token';
 
 /**
  * The view holds ages, such as the time since a node was last heard from. It is rebuilt at this interval, so
@@ -45,8 +46,6 @@ export interface LiveSourceOptions {
   readonly tokens: Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>;
 }
 
-/** The key of the token in the tab's storage. */
-const TOKEN_KEY = 'rlog.token';
 /** A frozen node keeps its connections open, so the check of a token needs a timeout. */
 const SIGN_IN_MS_MAX = 10_000;
 

@@ -3,8 +3,10 @@
  */
 import type { ClusterSource } from '../model/source';
 import { LiveSource } from './live-source';
+import { followTabToken } from './tab-token';
 
 export function createLiveSource(): ClusterSource {
+  followTabToken();
   return new LiveSource({ baseUrl: new URL('.', location.href).href, connect: connectWorker, tokens: sessionStorage });
 }
 

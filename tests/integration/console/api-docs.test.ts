@@ -19,17 +19,51 @@ const MARKUP = '<img src=x id=markup> **Київ**';
 const GRANTS_FILE = join(mkdtempSync(join(tmpdir(), 'rlog-docs-')), 'grants.json');
 afterAll(() => rmSync(join(GRANTS_FILE, '..'), { recursive: true }));
 
-async function authorize(page: Page, token: string): Promise<void> {
+/** Enters a token in the dialog "Authorize", and resolves with the dialog's verdict. */
+async function authorize(page: Page, token: string): Promise<string> {
   await page.getByRole('button', { name: 'Authorize', exact: true }).click();
-  const logout = page.getByText('Logout', { exact: true });
-  await page.getByText('Close', { exact: true }).waitFor();
-  if (await logout.isVisible()) await logout.click();
-  await page.locator('#auth-bearer-value').fill(token);
-  await page.locator('.modal-ux button.authorize').click();
-  await page.getByText('Close', { exact: true }).click();
+  const dialog = page.locator('.modal-ux');
+  await dialog.locator('#auth-bearer-value').fill(token);
+  await dialog.locator('button.authorize').click();
+  const verdict = await dialog.getByText(/^Authorized$|was refused/).innerText();
+  await dialog.getByText('Close', { exact: true }).click();
+  return verdict;
 }
 
-/** Opens an operation, sends it after `edit`, and resolves with the status and the text of the response. */
+/**
+ * Signs out in the console and on /docs, and returns to the other page through the back/forward cache. The
+ * page must show /docs, and be signed in.
+ */
+async function expectSignOutToReachCachedPages(page: Page, consoleUrl: string): Promise<void> {
+  const back = () => page.goBack({ waitUntil: 'commit' });
+  const forward = () => page.goForward({ waitUntil: 'commit' });
+  const signOut = page.getByRole('button', { name: 'Sign out' });
+  await page.evaluate('globalThis.isSamePage = true');
+  await page.goto(consoleUrl);
+  await signOut.waitFor();
+  await back();
+  await page.locator('.opblock').first().waitFor();
+  // The cache is in use, and a page whose token is unchanged keeps its state.
+  expect(await page.evaluate('globalThis.isSamePage')).toBe(true);
+
+  await forward();
+  await signOut.click();
+  await back();
+  await page.getByText('This node needs a token').waitFor();
+
+  await forward();
+  await page.getByRole('textbox', { name: 'Token' }).fill(TOKEN);
+  await page.keyboard.press('Enter');
+  await signOut.waitFor();
+  await page.getByRole('link', { name: 'HTTP API' }).click();
+  await page.getByRole('button', { name: 'Authorize', exact: true }).click();
+  await page.getByText('Logout', { exact: true }).click();
+  await page.getByText('This node needs a token').waitFor();
+  await back();
+  await page.getByRole('dialog').getByText('This node requires a token.').waitFor();
+}
+
+/** Opens an operation, sends it after `edit`, and resolves with the response and the curl command. */
 async function execute(page: Page, operationId: string, edit?: (operation: Locator) => Promise<unknown>) {
   const operation = page.locator(`.opblock[id$="-${operationId}"]`);
   const toggle = operation.locator('.opblock-summary-control');
@@ -42,13 +76,14 @@ async function execute(page: Page, operationId: string, edit?: (operation: Locat
   const response = operation.locator('.live-responses-table .response');
   const status = Number.parseInt(await response.locator('.response-col_status').innerText(), 10);
   const text = await response.innerText();
+  const curl = await operation.locator('.curl').innerText();
   await toggle.click();
-  return { status, text };
+  return { status, text, curl };
 }
 
 /** Runs `use` on the page, which may neither leave its node nor violate its policy. */
 async function onPage(url: string, use: (page: Page) => Promise<void>): Promise<void> {
-  const browser = await launchBrowser();
+  const browser = await launchBrowser({}, { cachesPages: true });
   try {
     const page = await browser.newPage();
     page.setDefaultTimeout(60_000);
@@ -130,8 +165,7 @@ beyondCi(testInBrowser)(
     const headers = { Authorization: `Bearer ${TOKEN}` };
     expect((await fetch(`${nodes[1].url}/state`, { headers })).status).toBe(403);
     await onPage(`${nodes[1].url}/docs`, async (page) => {
-      await authorize(page, `“${TOKEN}”`);
-      await page.getByText('The token was refused').waitFor();
+      expect(await authorize(page, `“${TOKEN}”`)).toContain('tokens are plain ASCII');
       await authorize(page, TOKEN);
       expect(await execute(page, 'postMessages')).toMatchObject({ status: 201 });
     });
@@ -146,7 +180,7 @@ beyondCi(testInBrowser)(
 );
 
 testInBrowser(
-  'with a token and below a path, the page of a secondary appends through the master',
+  'with a token and below a path, the page of a secondary appends through the master, and signs out',
   onCluster({ secondaries: ['secondary-1'], env: { API_TOKEN: TOKEN } }, async (cluster) => {
     const place = await makePlace();
     const below = `http://127.0.0.1:${place.port}/rlog/one`;
@@ -160,10 +194,10 @@ testInBrowser(
     });
     await onPage(`${below}/docs/`, async (page) => {
       await page.getByText('This node needs a token').waitFor();
-      await authorize(page, 'a-wrong-token');
-      await page.getByText('The token was refused').waitFor();
-      await authorize(page, `Bearer ${TOKEN} `);
-      expect(await execute(page, 'postMessages')).toMatchObject({ status: 201 });
+      expect(await authorize(page, 'a-wrong-token')).toBe('The token was refused.');
+      expect(await authorize(page, `Bearer ${TOKEN} `)).toBe('Authorized');
+      const { status } = await execute(page, 'postMessages');
+      expect(status).toBe(201);
 
       await page.reload();
       expect(await execute(page, 'getNodesNodeHealth')).toMatchObject({ status: 200 });
@@ -171,6 +205,7 @@ testInBrowser(
         status: 307,
         text: expect.stringContaining(`${master.url}/docs`),
       });
+      await expectSignOutToReachCachedPages(page, `${below}/`);
     });
   }),
 );
