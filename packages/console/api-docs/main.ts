@@ -104,6 +104,8 @@ async function start(): Promise<void> {
     requestInterceptor: (request: object) =>
       Object.assign(request, {
         userFetch: (url: string, init: RequestInit) => send(node, url, init),
+        // A secondary redirects to the master, and curl would drop the token on the way.
+        curlOptions: accepted === null ? ['-L'] : ['-L', '--location-trusted'],
       }),
     onComplete: () => {
       if (accepted !== null) viewer.preauthorizeApiKey('token', accepted);

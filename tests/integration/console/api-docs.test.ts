@@ -1,8 +1,10 @@
 /** The page /docs in a browser, at real nodes that need a token and are published below a path. */
 
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Locator, Page } from 'playwright-core';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { beyondCi } from '#tests/support/ci-sample';
@@ -131,6 +133,7 @@ beyondCi(testInBrowser)(
         expect(Number(button?.y) - Number(top?.y)).toBeLessThan(SCREEN_PX);
       });
       expect(example).toMatchObject({ status: 201, text: expect.stringContaining('Hello') });
+      expect(example.curl).toMatch(/^curl -L -X/);
       const body = JSON.stringify({ message: MARKUP });
       const edited = await execute(page, 'postMessages', async (operation) => {
         await operation.getByRole('button', { name: /^Show \d+ optional parameters$/ }).click();
@@ -196,8 +199,10 @@ testInBrowser(
       await page.getByText('This node needs a token').waitFor();
       expect(await authorize(page, 'a-wrong-token')).toBe('The token was refused.');
       expect(await authorize(page, `Bearer ${TOKEN} `)).toBe('Authorized');
-      const { status } = await execute(page, 'postMessages');
+      const { status, curl } = await execute(page, 'postMessages');
       expect(status).toBe(201);
+      const { stdout } = await promisify(execFile)('sh', ['-c', curl]);
+      expect(JSON.parse(stdout)).toMatchObject({ seq: 2 });
 
       await page.reload();
       expect(await execute(page, 'getNodesNodeHealth')).toMatchObject({ status: 200 });
