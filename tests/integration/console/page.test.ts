@@ -167,7 +167,7 @@ testInBrowser('messages and names are text, whatever is in them', async () => {
   });
 });
 
-testInBrowser('an append in flight shows each ack by name, then its latency', async () => {
+testInBrowser('an append in flight shows each ack by name, then its latency, and follows the nodes', async () => {
   await site.visit(HEALTHY, {}, async (page) => {
     await page.getByLabel('Message').fill('hello');
     await page.getByLabel('Id', { exact: true }).fill('id-8');
@@ -180,11 +180,14 @@ testInBrowser('an append in flight shows each ack by name, then its latency', as
       'Holds it: secondary-1',
       'Not yet: secondary-2',
     ]);
-    const acks = ['master', 'secondary-1', 'secondary-2'];
-    const outcome: AppendOutcome = { status: 'acknowledged', seq: 8, w: 3, acks, elapsedMs: 1234 };
+    const acks = ['master', 'secondary-1'];
+    const outcome: AppendOutcome = { status: 'acknowledged', seq: 8, w: 2, acks, elapsedMs: 1234 };
     await script(page, (source, given) => source.answer(given), outcome);
     await sent.getByText('1.2 s').waitFor();
     expect(await sent.innerText()).toContain('Acknowledged');
+    await sent.getByText('Holds it: secondary-2').waitFor();
+    await show(page, { ...HEALTHY, nodes: HEALTHY.nodes.with(1, nodeView('secondary-1')) });
+    await sent.getByText('Not yet: secondary-1').waitFor();
   });
 });
 

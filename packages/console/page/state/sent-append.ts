@@ -15,6 +15,8 @@ export interface SentAppend {
   readonly receipt: Receipt | null;
   /** The outcome, or null while the append is in flight. */
   readonly outcome: AppendOutcome | null;
+  /** The nodes that are known to hold the entry now. The list is empty while the append is in flight. */
+  readonly holders: readonly string[];
 }
 
 /**
@@ -49,12 +51,11 @@ export interface Progress {
  * Returns how far an append has got, judged by its outcome, by the master's list of waiting appends, or by
  * its receipt. `view` is null if no state of the cluster is known.
  */
-export function progressOf({ request, receipt, outcome }: SentAppend, view: ClusterView | null): Progress {
-  if (outcome?.status === 'acknowledged') return { seq: outcome.seq, acks: outcome.acks, required: outcome.w };
-  const waiting = outcome === null ? view?.waiting.find(({ id }) => id === request.id) : undefined;
-  if (waiting !== undefined) return { seq: waiting.seq, acks: waiting.acks, required: waiting.w };
-  if (outcome === null && receipt !== null) return { seq: receipt.seq, acks: receipt.acks, required: receipt.w };
-  return { seq: outcome?.seq ?? null, acks: [], required: null };
+export function progressOf({ request, receipt, outcome, holders }: SentAppend, view: ClusterView | null): Progress {
+  if (outcome !== null)
+    return { seq: outcome.seq, acks: holders, required: outcome.status === 'acknowledged' ? outcome.w : null };
+  const latest = view?.waiting.find(({ id }) => id === request.id) ?? receipt;
+  return { seq: latest?.seq ?? null, acks: latest?.acks ?? [], required: latest?.w ?? null };
 }
 
 /**

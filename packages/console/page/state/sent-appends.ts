@@ -2,6 +2,7 @@
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { type AppendOutcome, type AppendRequest, type ClusterSource, Refusal } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
+import { Holders } from './holders';
 import { randomId } from './random-id';
 import { mayBeInLog, overallOutcome, type SentAppend } from './sent-append';
 
@@ -18,10 +19,12 @@ export class SentAppends {
   readonly draft = signal<Readonly<Record<string, string>>>({});
   private readonly appends = signal<readonly SentAppend[]>([]);
   private readonly cancels = new WeakMap<SentAppend['request'], AbortController>();
+  private readonly holders = new WeakMap<SentAppend['request'], Holders>();
+  private view: ClusterView | null = null;
 
   /** @param onTokenRefused called with the reason if the node wants another token */
   constructor(
-    private readonly source: Pick<ClusterSource, 'append'>,
+    private readonly source: Pick<ClusterSource, 'append' | 'entries'>,
     private readonly onTokenRefused: (reason: string) => void,
   ) {}
 
@@ -58,12 +61,17 @@ export class SentAppends {
     this.cancels.get(request)?.abort();
   }
 
-  /** Remembers which appends the master lists as waiting, because it has then stored them. */
-  observe({ waiting }: ClusterView): void {
+  /**
+   * Follows the holders of each entry, and remembers which appends the master lists as waiting, because it has
+   * then stored them.
+   */
+  observe(view: ClusterView): void {
+    this.view = view;
     for (const sent of this.appends.value) {
       const isNew = sent.outcome === null && sent.receipt === null;
-      const receipt = isNew ? waiting.find(({ id }) => id === sent.request.id) : undefined;
+      const receipt = isNew ? view.waiting.find(({ id }) => id === sent.request.id) : undefined;
       if (receipt !== undefined) this.update(sent, { receipt });
+      void this.holders.get(sent.request)?.observe(view);
     }
   }
 
@@ -82,7 +90,14 @@ export class SentAppends {
     const earlier = this.appends.value.filter((each) => isSameEntry(each.request, request));
     for (const each of earlier) if (each.outcome !== null && each.outcome.status !== 'acknowledged') this.remove(each);
     const mayBeStored = earlier.some(mayBeInLog);
-    const sent: SentAppend = { request, sentAt: performance.now(), mayBeStored, receipt: null, outcome: null };
+    const sent: SentAppend = {
+      request,
+      sentAt: performance.now(),
+      mayBeStored,
+      receipt: null,
+      outcome: null,
+      holders: [],
+    };
     const controller = new AbortController();
     this.cancels.set(request, controller);
     this.appends.value = [sent, ...this.appends.value].filter(({ outcome }, at) => outcome === null || at < SENT_MAX);
@@ -97,7 +112,24 @@ export class SentAppends {
     if (current === undefined) return null;
     const outcome = last && overallOutcome(current, last);
     this.update(current, outcome === null ? { outcome, receipt: null } : { outcome });
+    this.followHolders(current, outcome);
     return outcome;
+  }
+
+  /** Starts with the holders that the outcome names, and forgets those of any former outcome. */
+  private followHolders(sent: SentAppend, outcome: AppendOutcome | null): void {
+    const { request } = sent;
+    const acks = outcome?.status === 'acknowledged' ? outcome.acks : [];
+    this.holders.delete(request);
+    this.update(sent, { holders: acks });
+    if (outcome === null || outcome.seq === null) return;
+    const onChange = (holders: readonly string[]): void => {
+      if (this.holders.get(request) === followed) this.update(sent, { holders });
+    };
+    const followed = new Holders({ source: this.source, seq: outcome.seq, id: request.id, acks, onChange });
+    this.holders.set(request, followed);
+    // A paused lab sends no further view.
+    if (this.view !== null) void followed.observe(this.view);
   }
 
   private async attempt(sent: SentAppend, signal: AbortSignal): Promise<AppendOutcome> {

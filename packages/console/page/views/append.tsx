@@ -60,6 +60,7 @@ function Sent({ append, view, nodes }: SentProps) {
   const { tone, word } =
     outcome === null ? { tone: 'busy' as const, word: 'In flight' } : OUTCOME_LABELS[outcome.status];
   const wait = outcome === null ? waitsFor({ acks, required }, nodes, view.master) : null;
+  const isTrimmed = view.nodes.some(({ id, first }) => id === view.master && seq !== null && seq < first);
   return (
     <li class="sent-append">
       <p class="sent-line">
@@ -76,7 +77,7 @@ function Sent({ append, view, nodes }: SentProps) {
         <span class="sent-seq">{seq === null ? '' : `#${count(seq)}`}</span>
         <Elapsed append={append} />
       </p>
-      {(outcome === null || acks.length > 0) && <Acks nodes={nodes} acks={acks} />}
+      {(outcome === null || seq !== null) && !isTrimmed && <Acks nodes={nodes} acks={acks} />}
       {outcome === null && <Flight append={append} wait={wait} />}
       {outcome?.status === 'acknowledged' && outcome.repeated === true && (
         <p class="quiet">The log already had this entry, so nothing new was stored.</p>

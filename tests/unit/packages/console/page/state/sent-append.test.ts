@@ -7,6 +7,7 @@ const SENT: SentAppend = {
   sentAt: 0,
   receipt: null,
   outcome: null,
+  holders: [],
 };
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 
@@ -24,9 +25,9 @@ test('an append that the master does not list shows what the source told of it',
   expect(progressOf({ ...SENT, receipt }, clusterView())).toEqual(progress);
 });
 
-test('an acknowledged append shows who acknowledged it, whoever waits now', () => {
+test('an acknowledged append shows the nodes that hold its entry now', () => {
   const outcome = { status: 'acknowledged', seq: 7, w: 1, acks: ['master'], elapsedMs: 2 } as const;
-  expect(progressOf({ ...SENT, outcome }, clusterView())).toEqual({ seq: 7, acks: ['master'], required: 1 });
+  expect(progressOf({ ...SENT, outcome, holders: NODES }, clusterView())).toEqual({ seq: 7, acks: NODES, required: 1 });
 });
 
 test.each([

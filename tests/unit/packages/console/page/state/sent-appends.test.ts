@@ -16,7 +16,7 @@ const FAILURES = {
 };
 
 function appendsTo(append) {
-  const source = { append: jest.fn(append) };
+  const source = { append: jest.fn(append), entries: async () => [] };
   const onTokenRefused = jest.fn();
   return { source, onTokenRefused, appends: new SentAppends(source, onTokenRefused) };
 }
