@@ -17,6 +17,8 @@ import { detailOf, type HttpResponse, type NodeRequests, type Problem } from './
 const HELD_MAX = 2;
 /** The timeout of any further append, and also the pause between its polls. */
 const SHORT_MS = 1_000;
+/** The statuses that refuse the request itself: it is invalid, too large, or in conflict with the log. */
+const FINAL_STATUSES: readonly number[] = [400, 409, 410, 413];
 
 interface WaitOptions {
   readonly signal: AbortSignal;
@@ -133,8 +135,9 @@ function outcomeOf(request: AppendRequest, answer: HttpResponse, elapsedMs: numb
   const status = isConcernTimeout(answer) ? 'timeout' : failure;
   const isConflict = error.kind === 'wrong-expected-version';
   const detail = isConflict ? versionConflict(request, problem.version ?? 0) : detailOf(answer);
+  const isFinal = status === 'refused' && FINAL_STATUSES.includes(answer.status);
   // The seq in a refusal belongs to another entry, such as the stream's last one.
-  return { status, seq: status === 'refused' ? null : (problem.seq ?? null), detail, ...verdict, elapsedMs };
+  return { status, seq: status === 'refused' ? null : (problem.seq ?? null), detail, isFinal, ...verdict, elapsedMs };
 }
 
 function acknowledged({ body }: HttpResponse, elapsedMs: number): Exclude<AppendOutcome, AppendFailure> {

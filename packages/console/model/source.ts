@@ -56,6 +56,8 @@ export interface AppendFailure extends Verdict {
   readonly status: 'refused' | 'timeout' | 'unknown';
   readonly seq: number | null;
   readonly detail: string;
+  /** True if the request itself was refused, as for a version conflict, so that a retry would be too. */
+  readonly isFinal?: boolean;
   readonly elapsedMs: number;
 }
 

@@ -205,8 +205,17 @@ testInBrowser('the list of appends follows a rewind and a change of scene', asyn
   await slider.fill(before);
   await append('instead');
   expect(await rows.locator('.sent-message, .sent-seq').allTextContents()).toEqual(['instead', '#1']);
+
+  await play.click();
+  await rows.getByRole('button', { name: 'Send again' }).click();
+  await rows.first().getByText('A duplicate').waitFor();
+  await page.getByLabel('Expected head').fill('7');
+  await page.getByLabel('Message', { exact: true }).fill('conflict');
+  await page.keyboard.press('Enter');
+  await rows.first().getByText('Refused').waitFor();
+  expect(await rows.first().getByRole('button').count()).toBe(0);
   await page.getByRole('link', { name: 'Quorum', exact: true }).click();
-  await rows.waitFor({ state: 'detached' });
+  await rows.first().waitFor({ state: 'detached' });
 });
 
 testInBrowser('at the end of its hour, the lab offers a way on', async () => {

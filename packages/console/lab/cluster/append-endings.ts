@@ -9,7 +9,8 @@ import { withoutCommands } from './advice';
 /** Returns the outcome for an answer that arrived `elapsedMs` after the client's request. */
 export function endingOf(request: AppendRequest, answer: AppendAnswer, elapsedMs: number): AppendOutcome {
   const refused = (detail: string, stored: AppendFailure['stored'] = false): AppendFailure => {
-    return { status: 'refused', seq: null, detail, stored, appended: false, elapsedMs };
+    const isFinal = answer.outcome !== 'refused' && answer.outcome !== 'unreadable';
+    return { status: 'refused', seq: null, detail, isFinal, stored, appended: false, elapsedMs };
   };
   switch (answer.outcome) {
     case 'acknowledged': {

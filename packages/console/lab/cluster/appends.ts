@@ -83,10 +83,10 @@ export class Appends {
     if (this.outcomes.delete(append.id)) this.lastEnded = null;
     const process = this.masterFor(append.to);
     const node = process?.node ?? append.to ?? null;
-    const refuse = (detail: string) =>
-      this.end(append, node, { status: 'refused', seq: null, detail, stored: false, elapsedMs: 0 });
+    const refuse = (detail: string, isFinal = false) =>
+      this.end(append, node, { status: 'refused', seq: null, detail, isFinal, stored: false, elapsedMs: 0 });
     const [fault] = fieldFaults(append);
-    if (fault !== undefined) return refuse(`${fault.path} ${fault.message}`);
+    if (fault !== undefined) return refuse(`${fault.path} ${fault.message}`, true);
     const beganAt = this.world.now;
     if (process === null)
       return refuse(append.to === undefined ? 'No master is up.' : `${capitalLabel(append.to)} is not the master.`);

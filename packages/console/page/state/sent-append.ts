@@ -4,9 +4,14 @@ import { nodeLabel } from '#console/model/node-label';
 import { type AppendOutcome, type AppendRequest, type Receipt, storedAfter } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 
+/** The texts of the append form, by field name. */
+export type Draft = Readonly<Record<string, string>>;
+
 export interface SentAppend {
   /** The request. It always has an id, by which `progressOf` finds it among the master's waiting appends. */
   readonly request: AppendRequest & { readonly id: string };
+  /** The texts that have left the form with this append. They return to the form if it is refused. */
+  readonly typed: Draft;
   /** The time of sending, in milliseconds of the monotonic clock. */
   readonly sentAt: number;
   /** Whether an earlier attempt from this page may have stored the entry. */
@@ -37,6 +42,20 @@ export function overallOutcome({ mayBeStored, receipt }: SentAppend, last: Appen
 /** Returns whether an attempt of this append has stored its entry, or may yet turn out to have. */
 export function mayBeInLog({ outcome }: SentAppend): boolean {
   return outcome?.status !== 'refused' || outcome.stored === true;
+}
+
+/** Returns whether the append has ended, and the same request could be acknowledged. */
+export function canRepeat({ outcome }: SentAppend): boolean {
+  return outcome !== null && (outcome.status === 'acknowledged' || outcome.isFinal !== true);
+}
+
+/**
+ * Returns whether the append's texts belong in the form again. The form may send them under a new id, so they
+ * stay out of it while the entry may be stored and "Send again" can settle that.
+ */
+export function returnsToForm(outcome: AppendOutcome | null): boolean {
+  if (outcome === null || outcome.status === 'acknowledged') return false;
+  return outcome.isFinal === true || (outcome.status === 'refused' && outcome.stored === false);
 }
 
 export interface Progress {

@@ -4,10 +4,16 @@ import { type AppendOutcome, type AppendRequest, type ClusterSource, Refusal } f
 import type { ClusterView } from '#console/model/view';
 import { Holders } from './holders';
 import { randomId } from './random-id';
-import { mayBeInLog, overallOutcome, type SentAppend } from './sent-append';
+import { type Draft, mayBeInLog, overallOutcome, returnsToForm, type SentAppend } from './sent-append';
 
 /** The number of recent appends that are listed. Older appends are also kept while they are in flight. */
 const SENT_MAX = 50;
+
+/**
+ * The empty form's fields that belong to a single append. An id or a condition that stayed in the form would
+ * make the next append fail.
+ */
+const BLANK: Draft = { message: '', id: '', expectedVersion: '', expectedSeq: '' };
 
 /** Returns whether the master takes one request for a retry of the other. */
 function isSameEntry(a: AppendRequest, b: AppendRequest): boolean {
@@ -16,7 +22,7 @@ function isSameEntry(a: AppendRequest, b: AppendRequest): boolean {
 
 export class SentAppends {
   /** The texts of the append form by field name. They outlive the form, which only the overview has. */
-  readonly draft = signal<Readonly<Record<string, string>>>({});
+  readonly draft = signal<Draft>(BLANK);
   private readonly appends = signal<readonly SentAppend[]>([]);
   private readonly cancels = new WeakMap<SentAppend['request'], AbortController>();
   private readonly holders = new WeakMap<SentAppend['request'], Holders>();
@@ -37,23 +43,18 @@ export class SentAppends {
     this.draft.value = { ...this.draft.value, [field]: text };
   }
 
-  /**
-   * Sends the form's append, and clears the form's message. A refused message returns to the form, unless the
-   * user has begun another.
-   */
-  async submit(request: AppendRequest): Promise<void> {
-    this.edit('message', '');
-    const outcome = await this.send({ ...request, id: request.id ?? randomId() });
-    const isRefused = outcome?.status === 'refused' && outcome.stored === false;
-    if (isRefused && this.draft.value.message === '') this.edit('message', request.message);
+  /** Sends the form's append. The fields of a single append are cleared, unless it is refused. */
+  submit(request: AppendRequest): Promise<void> {
+    const typed = Object.fromEntries(Object.keys(BLANK).map((field) => [field, this.draft.value[field] ?? '']));
+    this.replaceTexts({ from: typed, to: BLANK });
+    return this.sendOrReturn({ ...request, id: request.id ?? randomId() }, typed);
   }
 
-  /** Retries a finished append with the same id. */
-  async repeat(former: SentAppend): Promise<void> {
+  /** Sends a finished append again, with the same id. */
+  repeat({ request, typed, outcome }: SentAppend): Promise<void> {
     // Submitting the returned message as well would store it a second time, under a new id.
-    if (former.outcome?.status === 'refused' && this.draft.value.message === former.request.message)
-      this.edit('message', '');
-    await this.send({ ...former.request });
+    if (returnsToForm(outcome)) this.replaceTexts({ from: typed, to: BLANK });
+    return this.sendOrReturn({ ...request }, typed);
   }
 
   /** Stops waiting for an append in flight, whose outcome becomes `unknown`. */
@@ -79,19 +80,31 @@ export class SentAppends {
   clear(): void {
     for (const sent of this.appends.value) this.stopWaiting(sent);
     this.appends.value = [];
-    this.draft.value = {};
+    this.draft.value = BLANK;
+  }
+
+  /** Sends an attempt. The texts of a refused one return to the form, unless the user has begun another. */
+  private async sendOrReturn(request: SentAppend['request'], typed: Draft): Promise<void> {
+    if (returnsToForm(await this.send(request, typed))) this.replaceTexts({ from: BLANK, to: typed });
+  }
+
+  /** Changes the form only if it has exactly the texts `from`, so that nothing that the user typed is lost. */
+  private replaceTexts({ from, to }: Readonly<Record<'from' | 'to', Draft>>): void {
+    const draft = this.draft.value;
+    if (Object.entries(from).every(([field, text]) => draft[field] === text)) this.draft.value = { ...draft, ...to };
   }
 
   /**
    * Sends an attempt, whose row replaces those of the failed attempts before it. Resolves with the append's
    * outcome, or with null if the append has left the list meanwhile.
    */
-  private async send(request: SentAppend['request']): Promise<AppendOutcome | null> {
+  private async send(request: SentAppend['request'], typed: Draft): Promise<AppendOutcome | null> {
     const earlier = this.appends.value.filter((each) => isSameEntry(each.request, request));
     for (const each of earlier) if (each.outcome !== null && each.outcome.status !== 'acknowledged') this.remove(each);
     const mayBeStored = earlier.some(mayBeInLog);
     const sent: SentAppend = {
       request,
+      typed,
       sentAt: performance.now(),
       mayBeStored,
       receipt: null,

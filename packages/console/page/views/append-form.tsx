@@ -1,4 +1,4 @@
-/** Shows the form that sends one append. After sending, the form clears only the message. */
+/** Shows the form that sends one append. `SentAppends` keeps its texts. */
 import { useRef } from 'preact/hooks';
 import type { AppendRequest } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';

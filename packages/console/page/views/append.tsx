@@ -11,7 +11,7 @@ import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
 import { membersOf, type Tone } from '../state/node-states';
-import { progressOf, type SentAppend, waitsFor } from '../state/sent-append';
+import { canRepeat, progressOf, type SentAppend, waitsFor } from '../state/sent-append';
 import { AppendForm } from './append-form';
 
 export function Append({ view }: { readonly view: ClusterView }) {
@@ -77,12 +77,17 @@ function Sent({ append, view, nodes }: SentProps) {
         <span class="sent-seq">{seq === null ? '' : `#${count(seq)}`}</span>
         <Elapsed append={append} />
       </p>
-      {(outcome === null || seq !== null) && !isTrimmed && <Acks nodes={nodes} acks={acks} />}
-      {outcome === null && <Flight append={append} wait={wait} />}
-      {outcome?.status === 'acknowledged' && outcome.repeated === true && (
-        <p class="quiet">The log already had this entry, so nothing new was stored.</p>
-      )}
-      {outcome !== null && outcome.status !== 'acknowledged' && <Failure append={append} failure={outcome} />}
+      <div class="sent-facts">
+        <div class="sent-notes">
+          {(outcome === null || seq !== null) && !isTrimmed && <Acks nodes={nodes} acks={acks} />}
+          {outcome === null && <p class="quiet">{wait === null ? 'Sent to the master' : `Waits for ${wait}`}</p>}
+          {outcome?.status === 'acknowledged' && outcome.repeated === true && (
+            <p class="quiet">A duplicate: the log already had this id, so nothing new was stored.</p>
+          )}
+          {outcome !== null && outcome.status !== 'acknowledged' && <Failure append={append} failure={outcome} />}
+        </div>
+        <Action append={append} />
+      </div>
     </li>
   );
 }
@@ -94,44 +99,47 @@ const OUTCOME_LABELS: Readonly<Record<AppendOutcome['status'], { readonly tone: 
   unknown: { tone: 'warning', word: 'Unknown' },
 };
 
-function storedText({ status, stored }: AppendFailure): string {
+function storedText({ status, stored, isFinal }: AppendFailure): string {
   if (stored !== 'unknown') return stored ? 'The master has stored the entry.' : 'Nothing was stored.';
   const doubt = status === 'refused' ? 'The log was not checked for this id.' : 'It may be in the log.';
-  return `${doubt} A retry with the same id stores it only once.`;
+  return isFinal === true ? doubt : `${doubt} A retry with the same id stores it only once.`;
 }
 
-function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: string | null }) {
-  const { appends } = useConsole();
+/** Says why an append is not acknowledged. The user needs the id in order to retry at another node. */
+function Failure({ append, failure }: { readonly append: SentAppend; readonly failure: AppendFailure }) {
   return (
-    <p class="flight quiet">
-      <span>{wait === null ? 'Sent to the master' : `Waits for ${wait}`}</span>
-      <button type="button" class="button-small" onClick={() => appends.stopWaiting(append)}>
-        Stop waiting
-      </button>
+    <p class="quiet">
+      {sentence(failure.detail)} {storedText(failure)} Id <code>{append.request.id}</code>
     </p>
   );
 }
 
-/**
- * Says why an append is not acknowledged, and offers to retry it. It also shows the id, which the user needs
- * in order to retry at another node.
- */
-function Failure({ append, failure }: { readonly append: SentAppend; readonly failure: AppendFailure }) {
+/** Offers to stop waiting for an append in flight, or to send a finished append again. */
+function Action({ append }: { readonly append: SentAppend }) {
   const { appends } = useConsole();
   const repeat = ({ currentTarget }: { readonly currentTarget: HTMLElement }): void => {
-    // The button disappears with its row, and would lose the keyboard focus.
+    // The button of a failed append disappears with its row, and would lose the keyboard focus.
     currentTarget.closest('ol')?.focus();
     void appends.repeat(append);
   };
-  return (
-    <p class="flight flight-failed quiet">
-      <span>
-        {sentence(failure.detail)} {storedText(failure)} Id <code>{append.request.id}</code>
-      </span>
-      <button type="button" class="button-small" onClick={repeat}>
-        Send again
+  // The keys keep the focus from passing to "Send again" when the append ends.
+  if (append.outcome === null)
+    return (
+      <button key="stop" type="button" class="button-small" onClick={() => appends.stopWaiting(append)}>
+        Stop waiting
       </button>
-    </p>
+    );
+  if (!canRepeat(append)) return null;
+  return (
+    <button
+      key="repeat"
+      type="button"
+      class="button-small"
+      title="Sends the same request with the same id"
+      onClick={repeat}
+    >
+      Send again
+    </button>
   );
 }
 

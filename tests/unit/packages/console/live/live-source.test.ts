@@ -168,8 +168,9 @@ describe('an append', () => {
     [
       503,
       { type: '/problems/no-quorum', detail: 'read-only', stored: false },
-      { status: 'refused', stored: false, detail: 'read-only' },
+      { status: 'refused', stored: false, detail: 'read-only', isFinal: false },
     ],
+    [400, { type: '/problems/invalid-request', stored: false }, { status: 'refused', isFinal: true }],
     [
       503,
       { type: '/problems/no-master', stored: 'unknown', appended: false },
@@ -276,6 +277,7 @@ test('an append carries its stream, type and expected version, and may leave w t
   expect(await append()).toMatchObject({
     status: 'refused',
     seq: null,
+    isFinal: true,
     detail: 'Version conflict: stream "orders" is at version 3, but you expected 0.',
   });
 });

@@ -4,6 +4,7 @@ import { clusterView } from '#tests/support/console-view';
 
 const SENT: SentAppend = {
   request: { message: 'a', w: 'all', timeoutMs: null, id: 'mine', expectedSeq: null },
+  typed: {},
   sentAt: 0,
   receipt: null,
   outcome: null,

@@ -1,5 +1,6 @@
 /** What the row of an append says after all of its attempts. */
 import { Refusal } from '#console/model/source';
+import { canRepeat } from '#console/page/state/sent-append';
 import { SentAppends } from '#console/page/state/sent-appends';
 import { clusterView } from '#tests/support/console-view';
 
@@ -11,6 +12,8 @@ const failed = (status, verdict) => ({ status, seq: null, detail: '', elapsedMs:
 const FAILURES = {
   'checked and refused': failed('refused', { stored: false, appended: false }),
   'refused unchecked': failed('refused', { stored: 'unknown', appended: false }),
+  'in conflict': failed('refused', { stored: false, appended: false, isFinal: true }),
+  'invalid and unchecked': failed('refused', { stored: 'unknown', appended: false, isFinal: true }),
   'timed out': failed('timeout', { stored: true }),
   lost: failed('unknown', { stored: 'unknown' }),
 };
@@ -59,20 +62,56 @@ test('an id that is typed again is a retry only for the same entry', async () =>
   ]);
 });
 
-test('a refused message returns to the form, but neither over a new one nor beside its own retry', async () => {
-  const { appends } = appendsTo(async () => FAILURES['checked and refused']);
+const TYPED = { message: 'a', id: 'mine', expectedVersion: '3', expectedSeq: '9', stream: 'orders' };
+const CLEARED = { message: '', id: '', expectedVersion: '', expectedSeq: '', stream: 'orders' };
+const ACKNOWLEDGED = { status: 'acknowledged', seq: 1, w: 1, acks: ['master'], elapsedMs: 1 };
+
+/** Returns appends whose form is filled in, and whose attempts end with these outcomes. */
+function filledIn(...outcomes) {
+  const made = appendsTo(async () => outcomes.shift());
+  for (const [field, text] of Object.entries(TYPED)) made.appends.edit(field, text);
+  return made;
+}
+
+test.each([
+  ['acknowledged', CLEARED, true],
+  ['lost', CLEARED, true],
+  ['refused unchecked', CLEARED, true],
+  ['checked and refused', TYPED, true],
+  ['in conflict', TYPED, false],
+  ['invalid and unchecked', TYPED, false],
+])('an append that is %s leaves the form as %j, and can be sent again: %s', async (name, draft, isOffered) => {
+  const { appends } = filledIn(FAILURES[name] ?? ACKNOWLEDGED);
   await appends.submit(REQUEST);
-  expect(appends.draft.value.message).toBe('a');
+  expect(appends.draft.value).toEqual(draft);
+  expect(canRepeat(appends.list.value[0])).toBe(isOffered);
+});
+
+test('refused texts leave the form during their retry, and return if it is refused too', async () => {
+  const refused = FAILURES['checked and refused'];
+  const { appends } = filledIn(refused, refused, ACKNOWLEDGED);
+  await appends.submit(REQUEST);
+  const retry = appends.repeat(appends.list.value[0]);
+  expect(appends.draft.value).toEqual(CLEARED);
+  await retry;
+  expect(appends.draft.value).toEqual(TYPED);
   await appends.repeat(appends.list.value[0]);
-  expect(appends.draft.value.message).toBe('');
+  expect(appends.draft.value).toEqual(CLEARED);
+});
+
+test('neither a refusal nor a retry replaces what the user has typed since', async () => {
+  const { appends } = filledIn(FAILURES['checked and refused'], ACKNOWLEDGED);
   const sending = appends.submit(REQUEST);
   appends.edit('message', 'next');
   await sending;
-  expect(appends.draft.value.message).toBe('next');
+  await appends.repeat(appends.list.value[0]);
+  expect(appends.draft.value).toEqual({ ...CLEARED, message: 'next' });
 });
 
-test('a message that may be stored does not return to the form, which would give it a new id', async () => {
-  const { appends } = appendsTo(async () => FAILURES.lost);
+test('an acknowledged append is sent again with its id, and keeps its row', async () => {
+  const { appends } = filledIn(ACKNOWLEDGED, { ...ACKNOWLEDGED, repeated: true });
   await appends.submit(REQUEST);
-  expect(appends.draft.value.message).toBe('');
+  const [first] = appends.list.value;
+  await appends.repeat(first);
+  expect(appends.list.value).toMatchObject([{ request: first.request, outcome: { repeated: true } }, first]);
 });
