@@ -458,6 +458,19 @@ testInBrowser('a fault beyond its limit is not set, and the limits are named', a
   });
 });
 
+testInBrowser('at 1,280 × 800 a waiting append stays in sight beside the newest one', async () => {
+  await site.visit(HEALTHY, { viewport: { width: 1280, height: 800 } }, async (page) => {
+    const acknowledged = { status: 'acknowledged', seq: 9, w: 1, acks: ['master'], elapsedMs: 1 };
+    for (const message of ['Msg1', 'Msg2', 'Msg3', 'Msg4', 'Msg5']) {
+      await page.getByLabel('Message').fill(message);
+      await page.keyboard.press('Enter');
+      if (message !== 'Msg3') await script(page, (source, given) => source.answer(given), acknowledged);
+    }
+    await page.getByRole('button', { name: 'Send again' }).nth(3).waitFor();
+    for (const text of ['Msg3', 'Sent to the master', 'Msg5']) expect(await isInView(page.getByText(text))).toBe(true);
+  });
+});
+
 testInBrowser('a click opens the row that was pressed, however the log grows meanwhile', async () => {
   await site.visit(HEALTHY, {}, async (page) => {
     await page.evaluate("location.hash = '#/messages'");

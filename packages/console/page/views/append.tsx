@@ -22,9 +22,13 @@ export function Append({ view }: { readonly view: ClusterView }) {
   // moved on to another panel is not brought back.
   useLayoutEffect(() => {
     const isInUse = list.current?.closest('section')?.contains(document.activeElement) === true;
-    if (isInUse) list.current?.firstElementChild?.scrollIntoView({ block: 'nearest' });
+    if (!isInUse) return;
+    list.current?.scrollTo({ top: 0 });
+    list.current?.querySelector('.sent-newest')?.scrollIntoView({ block: 'nearest' });
   }, [newest?.sentAt, newest?.outcome]);
   const nodes = membersOf(view);
+  // Appends in flight come first, so that later appends do not push them out of sight.
+  const rows = sent.value.toSorted((a, b) => Number(a.outcome !== null) - Number(b.outcome !== null));
   // The list may show only its first rows.
   const unacknowledged = sent.value.filter(({ outcome }) => outcome?.status !== 'acknowledged').length;
   const tally = unacknowledged > 1 && <span class="quiet">{count(unacknowledged)} without a receipt</span>;
@@ -38,9 +42,11 @@ export function Append({ view }: { readonly view: ClusterView }) {
         </p>
       ) : (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a list that scrolls must be reachable by keyboard.
-        <ol ref={list} class="sent scrolls" aria-label="Appends from this page, newest first" tabIndex={0}>
-          {sent.value.map((append) => (
-            <Sent key={append.sentAt} append={append} view={view} nodes={nodes} />
+        <ol ref={list} class="sent scrolls" aria-label="Appends from this page" tabIndex={0}>
+          {rows.map((append) => (
+            <li key={append.sentAt} class={append === newest ? 'sent-append sent-newest' : 'sent-append'}>
+              <Sent append={append} view={view} nodes={nodes} />
+            </li>
           ))}
         </ol>
       )}
@@ -62,7 +68,7 @@ function Sent({ append, view, nodes }: SentProps) {
   const wait = outcome === null ? waitsFor({ acks, required }, nodes, view.master) : null;
   const isTrimmed = view.nodes.some(({ id, first }) => id === view.master && seq !== null && seq < first);
   return (
-    <li class="sent-append">
+    <>
       <p class="sent-line">
         <StateMark tone={tone} />
         <span class={`sent-word tone-${tone}`}>{word}</span>
@@ -82,13 +88,13 @@ function Sent({ append, view, nodes }: SentProps) {
           {(outcome === null || seq !== null) && !isTrimmed && <Acks nodes={nodes} acks={acks} />}
           {outcome === null && <p class="quiet">{wait === null ? 'Sent to the master' : `Waits for ${wait}`}</p>}
           {outcome?.status === 'acknowledged' && outcome.repeated === true && (
-            <p class="quiet">A duplicate: the log already had this id, so nothing new was stored.</p>
+            <p class="quiet">A duplicate, so nothing new was stored.</p>
           )}
           {outcome !== null && outcome.status !== 'acknowledged' && <Failure append={append} failure={outcome} />}
         </div>
         <Action append={append} />
       </div>
-    </li>
+    </>
   );
 }
 

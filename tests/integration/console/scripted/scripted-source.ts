@@ -41,9 +41,9 @@ export class ScriptedSource implements ClusterSource {
     this.listener(null, this.refusal);
   }
 
-  /** Ends the oldest append in flight. */
+  /** Ends the newest append in flight. */
   answer(outcome: AppendOutcome): void {
-    this.outcomes.shift()?.(outcome);
+    this.outcomes.pop()?.(outcome);
   }
 
   subscribe(listener: Listener): () => void {
