@@ -458,6 +458,24 @@ testInBrowser('a fault beyond its limit is not set, and the limits are named', a
   });
 });
 
+testInBrowser('each step of an arrow key sets the fault, and a failure rate explains itself', async () => {
+  const failing = (failRate: number): ClusterView => ({
+    ...HEALTHY,
+    nodes: HEALTHY.nodes.with(2, nodeView('secondary-2', { faults: { ...nodeView('').faults, failRate } })),
+  });
+  await site.visit(HEALTHY, { viewport: { width: 1280, height: 800 } }, async (page) => {
+    const node = page.getByRole('group', { name: 'secondary-2' });
+    for (const key of ['ArrowUp', 'ArrowDown', 'ArrowUp']) await node.getByLabel('Fail').press(key);
+    const asked = await script(page, (source) => source.asked.filter(([name]) => name === 'setFaults'), null);
+    expect(asked.map(([, , change]) => change)).toEqual([{ failRate: 0.01 }, { failRate: 0 }, { failRate: 0.01 }]);
+    await show(page, failing(1));
+    await eventually("the field has the node's value", async () =>
+      expect(await node.getByLabel('Fail').inputValue()).toBe('100'),
+    );
+    expect(await isInView(page.getByText('heartbeat'))).toBe(true);
+  });
+});
+
 testInBrowser('at 1,280 × 800 a waiting append stays in sight beside the newest one', async () => {
   await site.visit(HEALTHY, { viewport: { width: 1280, height: 800 } }, async (page) => {
     const acknowledged = { status: 'acknowledged', seq: 9, w: 1, acks: ['master'], elapsedMs: 1 };

@@ -5,6 +5,7 @@
  * There are two kinds of pause. A node's `isPaused` means that its process is suspended. The fault `paused`
  * ("Hold queue") only keeps a running node from taking entries.
  */
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { ClusterView, Faults, NodeView } from '#console/model/view';
 import { NumberField } from '../parts/number-field';
 import { Panel } from '../parts/panel';
@@ -13,11 +14,11 @@ import { inOrder } from '../state/node-states';
 
 /** The faults that are rates. The page shows them in percent, and the source takes a fraction from 0 to 1. */
 const RATES = [
-  { name: 'failRate', label: 'Fail' },
-  { name: 'dropRate', label: 'Drop' },
-  { name: 'duplicateRate', label: 'Duplicate' },
-  { name: 'reorderRate', label: 'Reorder' },
-] as const satisfies readonly { readonly name: keyof Faults; readonly label: string }[];
+  { name: 'failRate', label: 'Fail', help: 'The node stores the entries, and then fails before its ack.' },
+  { name: 'dropRate', label: 'Drop', help: 'The entries are lost on arrival, so the node must fetch them.' },
+  { name: 'duplicateRate', label: 'Duplicate', help: 'The entries arrive twice, and the node discards the copy.' },
+  { name: 'reorderRate', label: 'Reorder', help: 'The entries are held back, so that later ones overtake them.' },
+] as const satisfies readonly { readonly name: keyof Faults; readonly label: string; readonly help: string }[];
 
 const DELAY_MS_MAX = 60_000;
 
@@ -130,16 +131,18 @@ function NodeControls({ node }: { readonly node: NodeView }) {
         <span class="disturbed-fields">
           <NumberField
             label="Delay"
+            help="The node waits this long before it stores the entries."
             unit="ms"
             value={faults.delayMs}
             max={DELAY_MS_MAX}
             disabled={isSilent}
             onChange={(delayMs) => change({ delayMs })}
           />
-          {RATES.map(({ name, label }) => (
+          {RATES.map(({ name, label, help }) => (
             <NumberField
               key={name}
               label={label}
+              help={help}
               unit="%"
               value={Math.round(faults[name] * 100)}
               max={100}
@@ -149,6 +152,21 @@ function NodeControls({ node }: { readonly node: NodeView }) {
           ))}
         </span>
       )}
+      {faults !== null && faults.failRate > 0 && <FailNote />}
     </fieldset>
+  );
+}
+
+/** Explains why appends are still acknowledged while a node fails, which looks as if the fault were off. */
+function FailNote() {
+  const note = useRef<HTMLParagraphElement>(null);
+  // The panel scrolls, and the note may appear below its edge.
+  useLayoutEffect(() => {
+    if (note.current?.closest('fieldset')?.matches(':focus-within')) note.current.scrollIntoView({ block: 'nearest' });
+  }, []);
+  return (
+    <p ref={note} class="quiet">
+      It fails after storing, so its next heartbeat acks instead.
+    </p>
   );
 }
