@@ -1,6 +1,4 @@
-/**
- * Shares the access token among the pages of a tab: the console and /docs keep it in `sessionStorage`.
- */
+/** Shares the access token among the pages of a tab: the console and /docs keep it in `sessionStorage`. */
 
 export const TOKEN_KEY = 'rlog.token';
 

@@ -63,8 +63,8 @@ export class SentAppends {
   }
 
   /**
-   * Follows the holders of each entry, and remembers which appends the master lists as waiting, because it has
-   * then stored them.
+   * Follows the holders of each entry, and remembers which appends the master lists as waiting, because it
+   * has then stored them.
    */
   observe(view: ClusterView): void {
     this.view = view;
@@ -88,7 +88,7 @@ export class SentAppends {
     if (returnsToForm(await this.send(request, typed))) this.replaceTexts({ from: BLANK, to: typed });
   }
 
-  /** Changes the form only if it has exactly the texts `from`, so that nothing that the user typed is lost. */
+  /** Changes the form only if it has exactly the texts `from`, so that no typed text is lost. */
   private replaceTexts({ from, to }: Readonly<Record<'from' | 'to', Draft>>): void {
     const draft = this.draft.value;
     if (Object.entries(from).every(([field, text]) => draft[field] === text)) this.draft.value = { ...draft, ...to };
