@@ -102,6 +102,10 @@ export class LabSource implements ClusterSource {
     return () => this.listeners.delete(listener);
   }
 
+  now(): number {
+    return this.view?.atMs ?? 0;
+  }
+
   /** Does nothing, because the lab needs no access token. */
   useToken(): Promise<void> {
     return Promise.resolve();

@@ -130,6 +130,8 @@ export interface ClusterSource {
    * while the source has no connection. Returns a function that unsubscribes.
    */
   subscribe(listener: (view: ClusterView | null, refusal: Refusal | null) => void): () => void;
+  /** Returns the simulated time in milliseconds. A source that runs in real time has no such method. */
+  now?(): number;
   /** Whether the user is signed in. */
   readonly hasToken: boolean;
   /**

@@ -194,6 +194,7 @@ testInBrowser('the list of appends follows a rewind and a change of scene', asyn
   const append = async (message) => {
     await page.getByLabel('Message', { exact: true }).fill(message);
     await page.keyboard.press('Enter');
+    await rows.filter({ hasText: message }).getByText('0 ms', { exact: true }).waitFor();
     await play.click();
     await rows.filter({ hasText: message }).getByText('Acknowledged').waitFor();
     await pause();

@@ -14,6 +14,8 @@ export interface SentAppend {
   readonly typed: Draft;
   /** The time of sending, in milliseconds of the monotonic clock. */
   readonly sentAt: number;
+  /** The time of sending by the source's clock, in milliseconds. The lab's clock can stand still. */
+  readonly sourceMs: number;
   /** Whether an earlier attempt from this page may have stored the entry. */
   readonly mayBeStored: boolean;
   /** The latest sign that the master has stored the entry and waits for acks, or null if there was none. */

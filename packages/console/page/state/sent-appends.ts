@@ -30,7 +30,7 @@ export class SentAppends {
 
   /** @param onTokenRefused called with the reason if the node wants another token */
   constructor(
-    private readonly source: Pick<ClusterSource, 'append' | 'entries'>,
+    private readonly source: Pick<ClusterSource, 'append' | 'entries' | 'now'>,
     private readonly onTokenRefused: (reason: string) => void,
   ) {}
 
@@ -55,6 +55,11 @@ export class SentAppends {
     // Submitting the returned message as well would store it a second time, under a new id.
     if (returnsToForm(outcome)) this.replaceTexts({ from: typed, to: BLANK });
     return this.sendOrReturn({ ...request }, typed);
+  }
+
+  /** Returns the duration of an append, or the time for which it has waited so far. */
+  elapsedMs({ outcome, sourceMs }: SentAppend): number {
+    return outcome?.elapsedMs ?? Math.max(0, this.now() - sourceMs);
   }
 
   /** Stops waiting for an append in flight, whose outcome becomes `unknown`. */
@@ -106,6 +111,7 @@ export class SentAppends {
       request,
       typed,
       sentAt: performance.now(),
+      sourceMs: this.now(),
       mayBeStored,
       receipt: null,
       outcome: null,
@@ -153,13 +159,17 @@ export class SentAppends {
         onDiscarded: () => this.remove(sent),
       });
     } catch (error) {
-      const failed = { seq: null, stored: 'unknown', elapsedMs: performance.now() - sent.sentAt } as const;
+      const failed = { seq: null, stored: 'unknown', elapsedMs: this.elapsedMs(sent) } as const;
       if (signal.aborted) return { ...failed, status: 'unknown', detail: 'You stopped waiting.' };
       if (!(error instanceof Refusal)) throw error;
       if (error.kind === 'token') this.onTokenRefused(error.message);
       if (error.kind === 'unreachable') return { ...failed, status: 'unknown', detail: error.message };
       return { ...failed, status: 'refused', detail: error.message, appended: false };
     }
+  }
+
+  private now(): number {
+    return this.source.now?.() ?? performance.now();
   }
 
   private update({ request }: SentAppend, known: Partial<SentAppend>): void {

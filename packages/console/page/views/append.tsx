@@ -1,8 +1,7 @@
 /**
  * Shows the panel "Append": the form, and the appends that this page has sent, with their acks and outcomes.
  */
-import { useSignal } from '@preact/signals';
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useReducer, useRef } from 'preact/hooks';
 import type { AppendFailure, AppendOutcome } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
 import { count, duration, sentence } from '../format';
@@ -152,15 +151,14 @@ function Action({ append }: { readonly append: SentAppend }) {
 /** The interval at which the elapsed time of an append in flight is updated. */
 const TICK_MS = 100;
 
-function Elapsed({ append: { sentAt, outcome } }: { readonly append: SentAppend }) {
-  const now = useSignal(performance.now());
-  const isInFlight = outcome === null;
+function Elapsed({ append }: { readonly append: SentAppend }) {
+  const { appends } = useConsole();
+  const [, tick] = useReducer((ticks: number) => ticks + 1, 0);
+  const isInFlight = append.outcome === null;
   useEffect(() => {
     if (!isInFlight) return undefined;
-    const timer = setInterval(() => {
-      now.value = performance.now();
-    }, TICK_MS);
+    const timer = setInterval(tick, TICK_MS);
     return () => clearInterval(timer);
-  }, [isInFlight, now]);
-  return <span class="sent-time">{duration(outcome?.elapsedMs ?? now.value - sentAt)}</span>;
+  }, [isInFlight]);
+  return <span class="sent-time">{duration(appends.elapsedMs(append))}</span>;
 }

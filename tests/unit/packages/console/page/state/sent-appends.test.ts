@@ -115,3 +115,17 @@ test('an acknowledged append is sent again with its id, and keeps its row', asyn
   await appends.repeat(first);
   expect(appends.list.value).toMatchObject([{ request: first.request, outcome: { repeated: true } }, first]);
 });
+
+test('an append is timed by the clock of its source, which may stand still', async () => {
+  let nowMs = 5_000;
+  const append = (_, signal) => new Promise((_, reject) => signal.addEventListener('abort', reject));
+  const appends = new SentAppends({ append, now: () => nowMs }, jest.fn());
+  const submitted = appends.submit(REQUEST);
+  const [sent] = appends.list.value;
+  expect(appends.elapsedMs(sent)).toBe(0);
+  nowMs += 7;
+  appends.stopWaiting(sent);
+  await submitted;
+  nowMs += 1_000;
+  expect(appends.elapsedMs(appends.list.value[0])).toBe(7);
+});
