@@ -83,7 +83,7 @@ export type FromWorker =
 
 /** The state that the lab's controls show, in addition to the `ClusterView` that live clusters also have. */
 export interface LabStatus {
-  /** The number of addresses opened so far. When it changes, the page forgets what concerned the former one. */
+  /** The number of addresses opened so far. When it changes, the page forgets the former cluster. */
   readonly openings: number;
   readonly nowMs: number;
   /** `nowMs` plus the fraction of a millisecond that has passed since, so that messages move smoothly. */

@@ -213,8 +213,8 @@ export class Session {
   }
 
   /**
-   * Ends the scene or the recording, and returns the cluster as the user's next act will find it. Returns null
-   * if the stage is a run of `npm run sim`.
+   * Ends the scene or the recording, and returns the cluster as the user's next act will find it. Returns
+   * null if the stage is a run of `npm run sim`.
    */
   takeOver(): LabCluster | null {
     const { cluster } = this.opened;

@@ -108,7 +108,7 @@ export class Traffic {
     }
   }
 
-  /** Lets the messages that the node has sent reach the broker now, except those that the user has delayed. */
+  /** Lets the messages that the node has sent reach the broker now, unless the user has delayed them. */
   deliverFrom(node: string): void {
     for (const [id, flight] of [...this.flights]) {
       const { isToBroker, connection, arrivesAtMs } = flight.hop;
