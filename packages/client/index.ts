@@ -66,6 +66,6 @@ export type { UpdateResult, UpdateSummary } from './streams/update-result';
 export type { CallOptions } from './transport/call';
 export type { TokenSource } from './transport/token';
 export type { Awaitable } from './values/awaitable';
-export type { CheckOptions } from './values/batch-check';
+export type { CheckOptions, Skipped } from './values/batch-check';
 export type { InputOf, Issue, Schema, StandardSchema, ValueOf, Verdict } from './values/schema';
 export type { JsonEntry, NewJsonEntry } from './values/value-codec';

@@ -1,7 +1,7 @@
 /** Declares the option `retry` as far as consumers and subscriptions share it, and computes its pauses. */
 import { checkCounts, type Names } from '../options';
 
-/** How often, and after which pauses, a callback that throws or exceeds `handlerTimeoutMs` is tried. */
+/** How often, and after which pauses, a callback that fails is tried. */
 export interface BackoffOptions {
   /**
    * How many times the handler is tried on the same entries, including the first call. The default is 5, and

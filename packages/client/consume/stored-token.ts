@@ -6,14 +6,15 @@
  *
  *     moved     the stored token is not the one that was handed out last → the next run
  *     failed    a callback has failed, and the token is unchanged → the next run, while `retry` allows
- *     fatal     an invalid event, or an error of the log → the subscription ends
+ *     fatal     an invalid event, a callback that hangs, or an error of the log → the subscription ends
  *
  * The token moves if another instance stores a batch first, or if the database is restored. A callback that
  * fails for that reason has done its duty, so its error is dropped.
  */
 import type { Entry } from '../answers';
-import { InvalidValueError } from '../errors';
+import { ConsumerError, InvalidValueError } from '../errors';
 import { pause } from '../transport/retries';
+import { whenAborted } from '../transport/shared-aborts';
 import type { Awaitable } from '../values/awaitable';
 import { IS_ENDING } from './attempts';
 import { attemptsOf, type BackoffOptions, backoffMs } from './backoff';
@@ -59,6 +60,14 @@ class Failed extends Error {
   }
 }
 
+/** Ends a run that has closed during a load. A stop need not wait for a load, which stores nothing. */
+class Interrupted extends Error {}
+
+/** A callback that has timed out may still store its token, so no other may run after it. */
+function isFatal(error: unknown): boolean {
+  return error instanceof InvalidValueError || (error instanceof ConsumerError && error.reason === 'handler-timeout');
+}
+
 export function textOf(after: After): string | null {
   return after === undefined || after === null ? null : String(after);
 }
@@ -102,40 +111,46 @@ export class StoredToken {
       last = result;
       return result;
     };
-    const check = async (): Promise<void> => {
-      const stored = await this.load(failed);
+    const check = async (until: AbortSignal): Promise<void> => {
+      const stored = await this.load(until);
       if (stored !== cursor.previous) throw new Moved(cursor.previous, stored);
     };
     const guarded: Cursor['guard'] = async (callback, entries) => {
+      failed.throwIfAborted();
       try {
         const result = await callback();
         if (!failed.aborted) this.recover();
         return result;
       } catch (error) {
-        if (error instanceof InvalidValueError || failed.aborted) throw error;
+        if (isFatal(error) || failed.aborted) throw error;
         this.stuck = { at: cursor.previous };
-        throw await check().then(
-          () => new Failed(entries, error),
-          (outcome: unknown) => (outcome instanceof Moved ? outcome : new Failed(entries, error)),
-        );
+        // This load outlasts a stop, so that an instance that has lost its last batch to another ends cleanly.
+        await check(failed).catch((outcome: unknown) => {
+          if (!(outcome instanceof Failed)) throw outcome;
+        });
+        throw new Failed(entries, error);
       }
     };
     const cursor: Cursor = {
-      previous: await this.load(failed),
+      previous: await this.load(closed),
       guard: (callback, entries) => inTurn(() => guarded(callback, entries)),
       watch: async () => {
         for (await pause(CHECK_INTERVAL_MS, closed); !closed.aborted; await pause(CHECK_INTERVAL_MS, closed))
-          await inTurn(check);
+          await inTurn(() => check(closed));
       },
     };
     return cursor;
   }
 
-  private async load(failed: AbortSignal): Promise<string | null> {
-    const call = { name: '', callback: 'after', failed } as const;
-    const loaded = await watched(() => this.after(), call, this.options).catch((error: unknown) => {
-      throw new Failed([], error);
+  private async load(until: AbortSignal): Promise<string | null> {
+    if (until.aborted) throw new Interrupted();
+    const call = { name: '', callback: 'after', failed: until } as const;
+    const loading = watched(() => this.after(), call, this.options).catch((error: unknown) => {
+      throw isFatal(error) ? error : new Failed([], error);
     });
+    const interruption = Promise.withResolvers<never>();
+    const unwatch = whenAborted(until, () => interruption.reject(new Interrupted()));
+    const loaded = await Promise.race([loading, interruption.promise]).finally(unwatch);
     const stored = textOf(loaded);
     if (this.stuck?.at !== stored) this.recover();
     return stored;
@@ -151,21 +166,17 @@ export class StoredToken {
   private record(error: unknown): void {
     const { job, options } = this;
     if (error instanceof Moved) {
-      const [from, to] = [seqOf(error.from), seqOf(error.to)];
-      if (to < from)
-        warn('', options, `handles its input after seq ${to} again: the stored token was at ${from} before`);
+      // A resume token begins with its seq.
+      const [from = 0, to = 0] = [error.from, error.to].map((token) => Number.parseInt(token ?? '0', 10));
+      const sequel = error.to === null ? 'begins as at its first start' : `handles its input after seq ${to} again`;
+      if (to < from) warn('', options, `${sequel}: the stored token was at ${from} before`);
     } else if (error instanceof Failed) {
       this.failures += 1;
       if (this.failures >= attemptsOf(options.retry)) throw error.cause;
       const sequel = job.stopping.aborted ? IS_ENDING : 'scheduled a retry';
       this.warnings.record({ entries: error.entries, error: error.cause, sequel });
       job.tracker.recordRetry(error.cause);
-    } else throw error;
+    } else if (!(error instanceof Interrupted)) throw error;
     job.resume(undefined);
   }
-}
-
-/** Returns the seq with which a token begins, or 0 if there is no token. */
-function seqOf(token: string | null): number {
-  return Number.parseInt(token ?? '0', 10);
 }

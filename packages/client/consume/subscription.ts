@@ -32,12 +32,14 @@ export interface SubscribeOptions extends RunOptions {
    * Pass a function that loads the stored token if several instances share it, or if its database may be
    * restored. The function is called at the start, about once a second, and after a callback has failed, but
    * never during another callback. If the token is no longer the one that this subscription handed out last,
-   * the subscription continues from the loaded one, and drops the callback's error.
+   * the subscription continues from the loaded one, and drops the callback's error. So the handler and
+   * `onProgress` must store every token that they get.
    */
   readonly after?: After | (() => Awaitable<After>);
   /**
    * Subscribes again from the stored token, with exponential backoff, if the handler, `onProgress` or `after`
-   * fails. `after` must be a function. An invalid event is not retried. By default, the first error ends the
+   * fails. `after` must be a function. An invalid event is not retried, and neither is a call that exceeds
+   * `handlerTimeoutMs`, because it may still store its token. By default, the first error ends the
    * subscription.
    */
   readonly retry?: BackoffOptions | undefined;
@@ -64,21 +66,15 @@ export interface SubscribeOptions extends RunOptions {
  *
  * If the handler throws, the subscription ends with that error, unless `after` or `retry` lets it continue.
  */
-export type Subscriber<Read = Entry> = (
+export type Subscriber<Read = Entry, More = unknown> = (
   entries: readonly Read[],
-  context: { readonly token: string; readonly previous: string | null; readonly signal: AbortSignal },
+  context: { readonly token: string; readonly previous: string | null; readonly signal: AbortSignal } & More,
 ) => unknown;
 
 /** The arguments of `subscribe()`: a handler, optionally preceded by options. */
 export type SubscribeArguments<Handle> = [handler: Handle] | [options: SubscribeOptions, handler: Handle];
 
 export const SUBSCRIBE: Names<SubscribeOptions> = { ...RUN, after: true, retry: true, onProgress: true };
-
-/**
- * What a view's wrapper returns if it has skipped every entry of a batch. The handler has then not stored the
- * token.
- */
-export const NOT_CALLED: unique symbol = Symbol('the handler was not called');
 
 /** A running subscription, as `subscribe()` returns it. Await `done` to learn of its failure. */
 export class Subscription {
@@ -209,8 +205,7 @@ export class Subscription {
       // Every attempt is the last of its run. A retry begins another run, from the stored token.
       const call = { name: '', seq: entries[0]?.seq, failed, isLast: true };
       const { previous } = cursor;
-      const result = await watched((signal) => handler(entries, { token, previous, signal }), call, options);
-      if (result === NOT_CALLED) return 'unsaved';
+      await watched((signal) => handler(entries, { token, previous, signal }), call, options);
       cursor.previous = token;
       // The handler stores the token itself, so the run need not call `save` for this batch.
       return 'saved';

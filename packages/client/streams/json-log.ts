@@ -9,20 +9,14 @@ import type { AppendOptions, BulkOptions, NewEntry } from '../append/pending-app
 import { CONSUME, type ConsumeOptions, type Consumer } from '../consume/consumer';
 import { checkRetry, type Handler, type HandlerOutput, outputOf, type RetryOptions } from '../consume/handling';
 import { warn } from '../consume/run-options';
-import {
-  NOT_CALLED,
-  SUBSCRIBE,
-  type SubscribeOptions,
-  type Subscriber,
-  type Subscription,
-} from '../consume/subscription';
+import { SUBSCRIBE, type SubscribeOptions, type Subscriber, type Subscription } from '../consume/subscription';
 import { checked, checkFunctions } from '../options';
 import { onAbandon } from '../read/abandon';
 import type { ReadOptions } from '../read/read';
 import type { FilteredTailOptions, TailEvent, TailProgress, UnfilteredTailOptions } from '../read/tail';
 import type { InStream, OfStreams, OfTypes, Selected } from '../selected';
 import { type Awaitable, isThenable, mapInOrder } from '../values/awaitable';
-import { batchCheckOf, CHECK, type CheckOptions } from '../values/batch-check';
+import { batchCheckOf, CHECK, type CheckOptions, type Skipped } from '../values/batch-check';
 import type { CallOrder } from '../values/call-order';
 import type { JsonEntry, NewJsonEntry, ValueCodec } from '../values/value-codec';
 import type { Codec, UpdateOptions } from './update';
@@ -204,21 +198,23 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   /** Starts a subscription whose handler gets entries with a `value`. See `RlogClient.subscribe`. */
   subscribe<const Type extends string = string>(
     options: SubscribeOptions & CheckOptions & OfStreams & OfTypes<Read, Type>,
-    handler: Subscriber<Selected<Read, Type> & InStream>,
+    handler: Subscriber<Selected<Read, Type> & InStream, Skipped<Entry & InStream>>,
   ): Subscription;
   subscribe<const Type extends string = string>(
     options: SubscribeOptions & CheckOptions & OfTypes<Read, Type>,
-    handler: Subscriber<Selected<Read, Type>>,
+    handler: Subscriber<Selected<Read, Type>, Skipped>,
   ): Subscription;
-  subscribe(handler: Subscriber<Read>): Subscription;
-  subscribe(...rest: WorkerArguments<SubscribeOptions, Subscriber<never>>): Subscription {
+  subscribe(handler: Subscriber<Read, Skipped>): Subscription;
+  subscribe(...rest: WorkerArguments<SubscribeOptions, Subscriber<never, Skipped<never>>>): Subscription {
     const [all, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
     const { checkValues, skipSeqs, ...options } = checked<typeof all>('subscribe', all, { ...SUBSCRIBE, ...CHECK });
     const decode = batchCheckOf(this.codec, { checkValues, skipSeqs }, (text) => warn('', options, text));
     return this.client.subscribe(options, async (entries, context) => {
       const decoded = await decode(entries);
-      return decoded.length === 0 ? NOT_CALLED : handler(decoded as never[], context);
+      const kept = decoded.length === entries.length ? null : new Set(decoded.map(({ seq }) => seq));
+      const skipped = kept === null ? [] : entries.filter(({ seq }) => !kept.has(seq));
+      return handler(decoded as never[], { ...context, skipped: skipped as never[] });
     });
   }
 

@@ -20,6 +20,15 @@ export interface CheckOptions {
   readonly skipSeqs?: readonly number[] | string | undefined;
 }
 
+/** What the handler of a view's subscription gets beside the tokens. */
+export interface Skipped<Read = Entry> {
+  /**
+   * The batch's entries that `checkValues` or `skipSeqs` has skipped, without a `value`. The handler is called
+   * even if all were skipped, because it has to store the token.
+   */
+  readonly skipped: readonly Read[];
+}
+
 export const CHECK: Names<CheckOptions> = { checkValues: true, skipSeqs: true };
 
 /**

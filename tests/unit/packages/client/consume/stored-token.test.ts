@@ -7,6 +7,7 @@ jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/suppo
 
 const DOWN = new Error('the database is down');
 const QUICKLY = { minMs: 1, maxMs: 2 };
+const FOR_EVER = { ...QUICKLY, attempts: Number.POSITIVE_INFINITY };
 let stop: () => unknown;
 let url: string;
 let log: RlogClient;
@@ -92,6 +93,34 @@ test('the attempts on one batch are bounded, although every load succeeds', asyn
   expect(warnings[0]).toBe('the subscription has failed on entry 1 and scheduled a retry: the database is down');
 });
 
+test('the attempts are bounded after a batch that is skipped whole', async () => {
+  for (const message of ['no JSON', '1']) await add(message);
+  const save = db.save.getMockImplementation();
+  db.save.mockImplementation((entries, context) =>
+    entries.length > 0 ? Promise.reject(DOWN) : save(entries, context),
+  );
+  const options = { batchSize: 1, skipSeqs: [1], retry: { ...QUICKLY, attempts: 3 } };
+  await expect(db.follow(options, log.json()).done).rejects.toBe(DOWN);
+  expect(db.save).toHaveBeenCalledTimes(4);
+});
+
+test('a stop does not wait for a load, and the batch behind that load is not handled', async () => {
+  const subscription = db.follow({ stopTimeoutMs: 3_600_000 });
+  await subscription.caughtUp();
+  const [asked, loading] = [Promise.withResolvers(), Promise.withResolvers()];
+  db.load.mockImplementation(() => {
+    asked.resolve();
+    return loading.promise;
+  });
+  await asked.promise;
+  await add('a');
+  await eventually('the batch waits', () => expect(subscription.status.state).toBe('handling'));
+  await subscription.stop();
+  loading.resolve(db.token);
+  await log.streamInfo('order-1');
+  expect(db.rows).toEqual([]);
+});
+
 test('each success renews the attempts', async () => {
   db.load.mockRejectedValueOnce(DOWN);
   await using subscription = db.follow({ retry: { ...QUICKLY, attempts: 2 } });
@@ -108,7 +137,7 @@ test('each success renews the attempts', async () => {
 test('the status is retrying throughout an outage of the database, and a stop then is no failure', async () => {
   await add('a');
   const states = new Set();
-  const subscription = db.follow({ retry: { ...QUICKLY, attempts: Number.POSITIVE_INFINITY } });
+  const subscription = db.follow({ retry: FOR_EVER });
   db.save.mockImplementation(async () => {
     states.add(db.save.mock.calls.length > 1 ? subscription.status.state : 'retrying');
     throw DOWN;
@@ -121,7 +150,7 @@ test('the status is retrying throughout an outage of the database, and a stop th
 
 test('an invalid event ends the subscription, whatever retry allows', async () => {
   await add('no JSON');
-  const options = { checkValues: true, retry: { attempts: Number.POSITIVE_INFINITY } };
+  const options = { checkValues: true, retry: FOR_EVER };
   await expect(db.follow(options, log.json()).done).rejects.toMatchObject({ reason: 'schema', seq: 1 });
   expect(db.token).toBeNull();
 });
@@ -149,8 +178,8 @@ test('caughtUp does not trust a token that was loaded after its request', async 
 });
 
 test.each([
-  ['after', () => db.follow({ after: never, handlerTimeoutMs: 5 })],
-  ['onProgress', () => db.follow({ after: null, startAt: 'now', onProgress: never, handlerTimeoutMs: 5 })],
+  ['after', () => db.follow({ after: never, handlerTimeoutMs: 5, retry: FOR_EVER })],
+  ['onProgress', () => db.follow({ startAt: 'now', onProgress: never, handlerTimeoutMs: 5, retry: FOR_EVER })],
   [
     'park',
     () => {

@@ -68,11 +68,6 @@ describe.each([
     expect(await run({ checkValues: true, skipSeqs: [1] }, schema)).toMatchObject({ batches: [], stoppedAt: down });
   });
 
-  test('gets no empty batch', async () => {
-    await log.appendMany([paid('', { headers: ERASED })]);
-    expect(await run({ checkValues: true })).toEqual({ batches: [], warnings: [], stoppedAt: undefined });
-  });
-
   test.each([
     [{ skipSeqs: '15;16' }, 'skipSeqs must be a list of seqs, or a text such as "15,22", not "15;16"'],
     [{ skipSeqs: [0] }, 'skipSeqs must be'],
@@ -84,13 +79,23 @@ describe.each([
   });
 });
 
-test('a skipped batch leaves no gap between the tokens that a subscription hands out', async () => {
-  for (const message of ['1', 'x', '3', 'y']) await log.appendMany([paid(message)]);
-  const tokens = [];
-  const onProgress = (token, { previous }) => tokens.push({ previous, token });
-  const options = { stream: 'order-1', batchSize: 1, skipSeqs: [2, 4], onProgress, onWarning: () => undefined };
-  await using subscription = log.json().subscribe(options, (_, context) => onProgress(context.token, context));
+test('a consumer is not called for a batch that is skipped whole', async () => {
+  await log.appendMany([paid('', { headers: ERASED })]);
+  const handler = jest.fn();
+  await using consumer = log.json().consume('reader', { stream: 'order-1', checkValues: true }, handler);
+  await consumer.caughtUp();
+  expect(handler).not.toHaveBeenCalled();
+});
+
+test('a subscription gets every token, with the entries that were skipped', async () => {
+  await log.appendMany([paid('1'), paid('x')]);
+  await log.appendMany([paid('', { headers: ERASED })]);
+  const calls = [];
+  const options = { stream: 'order-1', batchSize: 1, checkValues: true, skipSeqs: [2], onWarning: () => undefined };
+  await using subscription = log.json().subscribe(options, (entries, context) => calls.push({ entries, ...context }));
   await subscription.caughtUp();
-  expect(tokens.map(({ previous }) => previous)).toEqual([null, ...tokens.slice(0, -1).map(({ token }) => token)]);
-  expect(Number.parseInt(tokens.at(-1).token, 10)).toBe(4);
+  expect(calls).toMatchObject([
+    { entries: [{ value: 1 }], skipped: [{ version: 2 }], previous: null },
+    { entries: [], skipped: [{ version: 3, type: 'paid' }], previous: calls[0].token },
+  ]);
 });
