@@ -12,10 +12,7 @@ const withCents = (field) => (value) => {
 const schemas = { added: withCents('price'), paid: withCents('total'), forgotten: (value) => value };
 
 const urls = (process.env.RLOG_URL ?? 'http://127.0.0.1:8000').split(',');
-// Unlike a strict view, this one lets the service pass over a listed event of an unknown type.
-export const log = new RlogClient({ urls, retryMs: Infinity }).events(schemas, { strict: false });
-/** The seqs of the invalid events that an operator has decided to do without. */
-export const skipSeqs = process.env.SKIP_SEQS?.match(/[^\s,]+/g)?.map(Number) ?? [];
+export const log = new RlogClient({ urls, retryMs: Infinity }).events(schemas);
 
 export const db = new pg.Pool({
   connectionString: process.env.DATABASE_URL,
@@ -29,10 +26,11 @@ db.on('error', () => undefined).on('connect', (client) => client.on('error', () 
 
 export const initial = () => ({ items: 0, total: 0, paid: false });
 
-export function evolve(order, { type, value }) {
+export function evolve(order, entry) {
   // An operator appends this event after erasing the order (docs/operations/erasure.md). The row stays,
   // because the service needs its version.
-  if (type === 'forgotten') return { ...initial(), forgotten: true };
+  if (entry.type === 'forgotten') return { ...initial(), forgotten: true };
+  const { type, value } = entry;
   if (type === 'paid') return { ...order, paid: true };
   return { ...order, items: order.items + 1, total: order.total + value.price };
 }

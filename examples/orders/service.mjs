@@ -5,7 +5,7 @@
  * no snapshot, and retention would later delete it. The projection gets every event, crash or not.
  */
 import { createServer } from 'node:http';
-import { db, evolve, initial, log, skipSeqs } from './model.mjs';
+import { db, evolve, initial, log } from './model.mjs';
 
 class Rejected extends Error {}
 
@@ -31,8 +31,7 @@ async function handle({ method, url, headers: { 'idempotency-key': key } }) {
     start: { [stream]: rows[0] },
     timeoutMs: 30_000,
     initial,
-    // A row lacks the skipped events at the end of its stream, so the update reads those.
-    evolve: (order, entry) => (skipSeqs.includes(entry.seq) ? order : evolve(order, entry)),
+    evolve,
     decide: ([order]) => decide(order, command, Number(price)),
   });
   return [200, { ...snapshots[stream].state, version: snapshots[stream].version }];

@@ -75,3 +75,21 @@ beyondCi(testWithPostgres)(
     await untilRows('the valid events count', { 'order-7': open(2, 350) });
   }),
 );
+
+beyondCi(testWithPostgres)(
+  'an order whose last events are skipped takes further commands, and an erased `forgotten` still counts',
+  onCluster({ secondaries: [] }, async (cluster) => {
+    const { start, untilRows, add } = await prepare(cluster);
+    const blank = (stream, type) => ({ stream, type, message: '', headers: { 'rlog-erased': 'true' } });
+    await add('order-7', { price: 250 });
+    const { seq } = await add('order-7', { cents: 5 });
+    await add('order-8', { price: 400 });
+    const client = new RlogClient({ urls: [cluster.master.url] });
+    await client.appendMany([blank('order-7', 'added'), blank('order-8', 'forgotten')]);
+    const [service] = [start('service'), start('projection', { SKIP_SEQS: `${seq}` })];
+    await untilRows('all is handled', { 'order-7': open(1, 250), 'order-8': { ...open(0, 0), forgotten: true } });
+    await eventually('the service listens', () => expect(service.said.stdout).toContain('http'));
+    const paid = await new Customers(service.said.stdout.trim()).post('7/pay', 'first');
+    expect(paid).toEqual({ status: 200, body: { items: 1, total: 250, paid: true, version: 4 } });
+  }),
+);
