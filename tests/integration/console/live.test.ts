@@ -59,8 +59,8 @@ async function appendToStream(page: Page): Promise<void> {
   await page.locator('input[name="id"]').clear();
   await page.getByLabel('Stream').fill('cart-7');
   await page.getByLabel('Type').fill('opened');
-  await page.getByLabel('Expected version').fill('0');
   for (const outcome of ['cart-7 v1', 'stream "cart-7" is at version 1, but you expected 0. Nothing was stored.']) {
+    await page.getByLabel('Expected version').fill('0');
     await page.getByLabel('Message').fill('hello');
     await page.keyboard.press('Enter');
     await sentIn(page).getByText(outcome).waitFor();
