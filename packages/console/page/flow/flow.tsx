@@ -130,8 +130,13 @@ function NodeBox({ node, at }: NodeBoxProps) {
           <span class="flow-wide flow-epoch"> · epoch {epoch}</span>
         </span>
         <span class="flow-wide flow-seq"> · seq {count(positionsOf(node).applied)}</span>
+        {leadership === null && <span class="flow-narrow flow-short-epoch"> · e{epoch}</span>}
       </small>
-      <small class="flow-narrow">{leadership === null ? `epoch ${epoch}` : `${leadership}, e${epoch}`}</small>
+      {leadership !== null && (
+        <small class="flow-narrow">
+          {leadership}, e{epoch}
+        </small>
+      )}
     </div>
   );
 }
