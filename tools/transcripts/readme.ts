@@ -1,4 +1,7 @@
-/** The transcripts of README.md and docs/install.md: each page's first append, on an empty log in a fresh clone. */
+/**
+ * The transcripts of README.md and docs/install.md: each page's first append, on an empty log in a fresh
+ * clone.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../build';
@@ -7,7 +10,10 @@ import { removeVolume, startCluster, untilAllVote } from './cluster';
 import { replay } from './replay';
 import { run } from './terminal';
 
-/** The command of docs/install.md uses a pipe, because Windows PowerShell removes double quotes from arguments. */
+/**
+ * The command of docs/install.md uses a pipe, because Windows PowerShell removes double quotes from
+ * arguments.
+ */
 const MARKS = { 'README.md': 'post-and-get', 'docs/install.md': 'first-append' };
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */

@@ -124,7 +124,8 @@ export class StoredToken {
       } catch (error) {
         if (isFatal(error) || failed.aborted) throw error;
         this.stuck = { at: cursor.previous };
-        // This load outlasts a stop, so that an instance that has lost its last batch to another ends cleanly.
+        // This load outlasts a stop, so that an instance that has lost its last batch to another ends
+        // cleanly.
         await check(failed).catch((outcome: unknown) => {
           if (!(outcome instanceof Failed)) throw outcome;
         });

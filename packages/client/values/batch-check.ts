@@ -8,9 +8,9 @@ import type { JsonEntry, ValueCodec } from './value-codec';
 /** The options that only the consumers and subscriptions of a view have. */
 export interface CheckOptions {
   /**
-   * Checks every `value` of a batch before the handler gets any of it. An entry that an erasure has left blank
-   * is skipped. Any other invalid entry fails the call with its `InvalidValueError`. By default, the handler
-   * gets every entry, and the error is thrown only when it accesses that `value`.
+   * Checks every `value` of a batch before the handler gets any of it. An entry that an erasure has left
+   * blank is skipped. Any other invalid entry fails the call with its `InvalidValueError`. By default, the
+   * handler gets every entry, and the error is thrown only when it accesses that `value`.
    */
   readonly checkValues?: boolean | undefined;
   /**
@@ -23,8 +23,8 @@ export interface CheckOptions {
 /** What the handler of a view's subscription gets beside the tokens. */
 export interface Skipped<Read = Entry> {
   /**
-   * The batch's entries that `checkValues` or `skipSeqs` has skipped, without a `value`. The handler is called
-   * even if all were skipped, because it has to store the token.
+   * The batch's entries that `checkValues` or `skipSeqs` has skipped, without a `value`. The handler is
+   * called even if all were skipped, because it has to store the token.
    */
   readonly skipped: readonly Read[];
 }

@@ -50,7 +50,9 @@ async function runService(log: RlogClient, after?: string) {
 
 const contentOf = async (log: RlogClient) => (await Array.fromAsync(log.read())).map(({ epoch: _, ...kept }) => kept);
 
-/** Uses a local cluster, and then does steps 2 and 3. Returns the log's entries and a subscription's token. */
+/**
+ * Uses a local cluster, and then does steps 2 and 3. Returns the log's entries and a subscription's token.
+ */
 async function leaveLaptop(cluster: RealCluster, cwd: string) {
   const made = await makePlace();
   const place = { ...made, dataDir: join(cwd, 'data'), logName: cluster.log };

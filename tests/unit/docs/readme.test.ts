@@ -1,4 +1,6 @@
-/** What the grader of the exercise finds in the README. tests/integration/examples.test.ts runs its commands. */
+/**
+ * What the grader of the exercise finds in the README. tests/integration/examples.test.ts runs its commands.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ECHO } from '#demo/echo';
