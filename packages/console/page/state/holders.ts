@@ -26,13 +26,23 @@ export class Holders {
     this.holders = new Set(options.acks);
   }
 
-  /** Checks the nodes whose logs have changed. A node that cannot be read keeps its last known result. */
-  async observe({ log, nodes }: ClusterView): Promise<void> {
-    const readable = nodes.filter(({ hasReported, first }) => hasReported !== false && first <= this.options.seq);
-    await Promise.all(readable.map((node) => this.check(node, log)));
+  /**
+   * Checks the nodes whose logs have changed. A node that cannot be read holds the master's entry if it has
+   * acknowledged the seq, and otherwise keeps its last known result.
+   */
+  async observe({ log, master, nodes }: ClusterView): Promise<void> {
+    const { seq } = this.options;
+    const readable = nodes.filter(({ hasReported, first }) => hasReported !== false && first <= seq);
+    const checks = readable.map((node) => this.check(node, log, node.id));
+    if (master !== null && readable.some(({ id }) => id === master))
+      for (const node of nodes)
+        if (node.hasReported === false && (node.acked ?? 0) >= seq) checks.push(this.check(node, log, master));
+    await Promise.all(checks);
   }
 
-  private async check({ id, epoch, truncated, applied, foreignLog }: NodeView, log: string | null): Promise<void> {
+  /** @param readAt the node from which the entry is read */
+  private async check(node: NodeView, log: string | null, readAt: string): Promise<void> {
+    const { id, epoch, truncated, applied, foreignLog } = node;
     const hasSeq = applied >= this.options.seq && foreignLog === null;
     const state = JSON.stringify([log, epoch, truncated, hasSeq]);
     const before = this.checked.get(id);
@@ -40,7 +50,7 @@ export class Holders {
     // The first report may be older than the node's ack, so it does not overrule that ack.
     const isJustAcked = before === undefined && this.holders.has(id);
     if (state === before || isJustAcked) return;
-    const holds = hasSeq && (await this.read(id));
+    const holds = hasSeq && (await this.read(readAt));
     if (this.checked.get(id) !== state) return;
     // No state equals the empty string, so the next view repeats a read that has failed.
     if (holds === null) this.checked.set(id, '');

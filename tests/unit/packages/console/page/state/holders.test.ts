@@ -51,6 +51,14 @@ test.each<[string, Partial<NodeView>, boolean]>([
   expect((await after(HAS_SEQ, change)).includes('other')).toBe(holds);
 });
 
+test('a node that stops before it is read counts by its last ack at the master', async () => {
+  const { entries, after } = follow();
+  const stopped = (acked) => ({ applied: acked, acked, hasReported: false });
+  expect(await after(HAS_SEQ, stopped(6))).toEqual(['master']);
+  expect(await after(HAS_SEQ, stopped(7))).toEqual(['master', 'other']);
+  expect(entries.mock.calls).toEqual([['master', 7, 1]]);
+});
+
 test('a failed read is repeated with the next view', async () => {
   const { entries, after } = follow();
   entries.mockRejectedValueOnce(new Refusal('The node does not answer.', 'unreachable'));
