@@ -68,8 +68,11 @@ function isFatal(error: unknown): boolean {
   return error instanceof InvalidValueError || (error instanceof ConsumerError && error.reason === 'handler-timeout');
 }
 
+/** @throws TypeError for an object, such as a database row or a promise */
 export function textOf(after: After): string | null {
-  return after === undefined || after === null ? null : String(after);
+  if (after === undefined || after === null) return null;
+  if (typeof after === 'object') throw new TypeError('after must be a token, a seq or null, not an object');
+  return String(after);
 }
 
 export class StoredToken {

@@ -71,6 +71,8 @@ export function snapshotsIn<State>(
   for (const [stream, snapshot] of Object.entries(start)) {
     if (!streams.includes(stream)) throw argumentError(`start names "${stream}", which is not one of streams`);
     if (snapshot === undefined || snapshot === null) continue;
+    if (typeof snapshot !== 'object')
+      throw argumentError(`the snapshot of "${stream}" must be an object, not a ${typeof snapshot}`);
     const { state, version, token: given = null } = snapshot;
     // A subscription's token also names its input, which a snapshot does not need.
     const token = typeof given === 'string' ? withoutInput(given) : given;

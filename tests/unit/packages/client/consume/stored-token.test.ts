@@ -198,6 +198,6 @@ test('wrong options and a wrong token are refused, and not retried', async () =>
   expect(() => db.follow({ retry: { park: never } })).toThrow('retry has no option park');
   expect(() => db.follow({ retry: { attempts: 0 } })).toThrow('retry.attempts must be a whole number');
   db.token = { token: '1' };
-  await expect(db.follow({ retry: {} }).done).rejects.toThrow('after must be a token');
+  await expect(db.follow({ retry: {} }).done).rejects.toThrow('after must be a token, a seq or null, not an object');
   expect(db.load).toHaveBeenCalledTimes(1);
 });

@@ -132,3 +132,6 @@ describe('foldVersion', () => {
     expect(adding('unused', { foldVersion })).rejects.toThrow('foldVersion must be a whole number or a text'),
   );
 });
+
+test('a snapshot that is still JSON text is refused as such', () =>
+  expect(adding('text', { start: { text: '{"version":0}' } })).rejects.toThrow('must be an object, not a string'));
