@@ -97,8 +97,9 @@ async function start({ withheld = null } = {}) {
   expect(LISTING).toContain('http://127.0.0.1:8000');
   const file = join(folder, `expire-${instances.length}.ts`);
   writeFileSync(file, LISTING.replace('http://127.0.0.1:8000', gateway.url));
-  const child = spawn(process.execPath, [file], { stdio: ['ignore', 'inherit', 'inherit'] });
-  const instance = { gateway, child, closed: once(child, 'close') };
+  const child = spawn(process.execPath, [file], { stdio: ['ignore', 'inherit', 'pipe'] });
+  const instance = { gateway, child, closed: once(child, 'close'), errors: '' };
+  child.stderr.on('data', (part) => (instance.errors += part));
   instances.push(instance);
   return instance;
 }
@@ -175,4 +176,12 @@ test('a start after a crash expires the retained holds that are open, and no oth
   await expired('hold-last');
   expect([await typesOf('hold-kept'), await typesOf('hold-trimmed')]).toEqual([['expired'], []]);
   expect(gateway.expiring).toEqual(new Set(['hold-kept', 'hold-last']));
+});
+
+test('a hold without a due time is named, and neither expires nor stops the others', async () => {
+  await log.append('soon', { stream: 'hold-bad', type: 'held' });
+  await hold('hold-due', 0);
+  const instance = await start();
+  await eventually('the other hold expires', async () => expect(await typesOf('hold-due')).toEqual(['expired']));
+  expect([await typesOf('hold-bad'), instance.errors]).toEqual([[], 'hold-bad has no due time, and stays open\n']);
 });
