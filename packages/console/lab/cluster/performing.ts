@@ -153,7 +153,8 @@ function kill(node: string, { world, appends }: ClusterParts): void {
 function losePower(node: string, cluster: ClusterParts): void {
   // The simulation drops a dead node's messages in flight. A fast disk syncs before a batch reaches the
   // broker, so the user could then never leave the secondaries with an entry that the master lacks.
-  cluster.traffic.deliverFrom(node);
+  if (cluster.traffic.deliverFrom(node) > 0)
+    cluster.journal.note('What the node has sent reaches the broker just in time. A crash can also lose it.');
   noteUnsynced(node, 'is lost with the page cache', cluster);
   cluster.world.diskOf(node).losePower();
   kill(node, cluster);

@@ -108,12 +108,16 @@ export class Traffic {
     }
   }
 
-  /** Lets the messages that the node has sent reach the broker now, unless the user has delayed them. */
-  deliverFrom(node: string): void {
-    for (const [id, flight] of [...this.flights]) {
-      const { isToBroker, connection, arrivesAtMs } = flight.hop;
-      if (isToBroker && connection.node === node && arrivesAtMs === flight.arrivesAtMs) this.arrive(id, flight);
-    }
+  /**
+   * Lets the messages that the node has sent reach the broker now, unless the user has delayed them. Returns
+   * their number.
+   */
+  deliverFrom(node: string): number {
+    const sent = [...this.flights].filter(([, { hop, arrivesAtMs }]) => {
+      return hop.isToBroker && hop.connection.node === node && hop.arrivesAtMs === arrivesAtMs;
+    });
+    for (const [id, flight] of sent) this.arrive(id, flight);
+    return sent.length;
   }
 
   private send(hop: Hop): void {

@@ -72,6 +72,7 @@ describe('a master that has begun to sync an entry', () => {
     const session = syncing();
     session.perform({ do: 'lose power', node: 'master' });
     expect(lastSteps(session)).toContain('The unsynced write of entry 1 is lost');
+    expect(lastSteps(session)).toContain('reaches the broker just in time');
     runFor(session, 100);
     expect(lanes(session)).toEqual(['', 'Msg1', 'Msg1']);
     session.perform({ do: 'heal' });
