@@ -63,3 +63,14 @@ export async function failToBackUp(page: Page): Promise<void> {
   expect(await filesOf(page)).toEqual({ 'chosen.backup': [7] });
   await page.unrouteAll();
 }
+
+/** Signs out while a backup runs, which ends its request. Returns to the overview. */
+export async function signOutDuringBackup(page: Page): Promise<void> {
+  await page.getByRole('link', { name: 'Cluster' }).click();
+  await page.route('**/backup?*', () => undefined);
+  const [request] = await Promise.all([page.waitForRequest('**/backup?*'), start(page)]);
+  await page.getByRole('link', { name: 'Overview' }).click();
+  const failed = page.waitForEvent('requestfailed', (each) => each === request);
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await failed;
+}

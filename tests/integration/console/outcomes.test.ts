@@ -6,6 +6,7 @@ import type { Browser } from 'playwright-core';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
+import { signOutDuringBackup } from './backup-to-file';
 
 const folder = mkdtempSync(join(tmpdir(), 'rlog-outcomes-'));
 const TOKEN_FILE = join(folder, 'token');
@@ -113,7 +114,7 @@ testInBrowser(
       await page.reload();
       await page.getByText('Accepts appends').waitFor();
 
-      await page.getByRole('button', { name: 'Sign out' }).click();
+      await signOutDuringBackup(page);
       await dialog.getByText('This node requires a token.').waitFor();
       expect(await page.getByRole('article').count()).toBe(0);
       await signIn(page, 'first');

@@ -4,6 +4,7 @@ import type { BackupProgress, Operator } from '#console/model/operator';
 import type { ClusterView } from '#console/model/view';
 import { count, sentence } from '../format';
 import { Panel } from '../parts/panel';
+import { useConsole } from '../state/console-state';
 import { type BackupFile, chooseBackupFile, hasSaveDialog } from './backup-file';
 import { bytes } from './units';
 
@@ -12,8 +13,19 @@ const running = signal<AbortController | null>(null);
 const progress = signal<BackupProgress | null>(null);
 const outcome = signal<{ readonly tone: 'good' | 'bad' | 'idle'; readonly text: string } | null>(null);
 
-async function download(operator: Operator, logName: string, linearizable: boolean): Promise<void> {
+interface Download {
+  readonly logName: string;
+  readonly linearizable: boolean;
+  /** Cancels the download, and clears its outcome. */
+  readonly signedOut: AbortSignal;
+}
+
+async function download(operator: Operator, { logName, linearizable, signedOut }: Download): Promise<void> {
   const controller = new AbortController();
+  signedOut.addEventListener('abort', () => {
+    controller.abort();
+    outcome.value = null;
+  });
   running.value = controller;
   outcome.value = null;
   const onProgress = (latest: BackupProgress): void => {
@@ -46,9 +58,12 @@ async function download(operator: Operator, logName: string, linearizable: boole
 }
 
 export function Backup({ view, operator }: { readonly view: ClusterView; readonly operator: Operator }) {
+  const state = useConsole();
   const hasQuorum = view.quorum?.ok === true;
   const toggle = (): void => {
-    if (running.value === null) void download(operator, view.broker?.logName ?? 'rlog', hasQuorum);
+    const logName = view.broker?.logName ?? 'rlog';
+    if (running.value === null)
+      void download(operator, { logName, linearizable: hasQuorum, signedOut: state.signedOut });
     else running.value.abort();
   };
   const label = hasQuorum ? 'Download backup' : "Download this node's copy";

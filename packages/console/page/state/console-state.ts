@@ -26,6 +26,7 @@ export class ConsoleState {
   private readonly latestView = signal<ClusterView | null>(null);
   private readonly latestSamples = signal<readonly Sample[]>([]);
   private readonly connection = signal<Refusal | 'connected' | 'connecting'>('connecting');
+  private session = new AbortController();
 
   readonly appends: SentAppends;
   /** The messages with which the user's actions were refused, newest last. The next action clears them. */
@@ -63,6 +64,11 @@ export class ConsoleState {
   /** The state of the connection to the source. A `Refusal` says why there is no connection. */
   get link(): ReadonlySignal<Refusal | 'connected' | 'connecting'> {
     return this.connection;
+  }
+
+  /** Aborts at the next sign-out. */
+  get signedOut(): AbortSignal {
+    return this.session.signal;
   }
 
   /** Whether the source is disconnected, so that `view` may be stale. */
@@ -123,6 +129,8 @@ export class ConsoleState {
   /** Forgets the token, and all that the page has shown or sent with it. */
   async signOut(): Promise<void> {
     this.appends.clear();
+    this.session.abort();
+    this.session = new AbortController();
     await this.source.useToken(null);
     this.latestView.value = null;
     this.connection.value = 'connecting';

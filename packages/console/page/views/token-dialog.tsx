@@ -46,7 +46,7 @@ export function TokenDialog() {
           <input ref={field} name="token" type="password" required autocomplete="off" />
         </label>
         <output class="outcome tone-bad">{failure}</output>
-        <p class="quiet">The token is kept until you sign out or close this tab.</p>
+        <p class="quiet">The token is kept until you sign out at this node, or close this tab.</p>
         <div class="dialog-ends">
           <button type="button" onClick={() => dialog.current?.close()}>
             Not now
