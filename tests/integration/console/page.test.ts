@@ -188,6 +188,9 @@ testInBrowser('an append in flight shows each ack by name, then its latency, and
     await sent.getByText('Holds it: secondary-2').waitFor();
     await show(page, { ...HEALTHY, nodes: HEALTHY.nodes.with(1, nodeView('secondary-1')) });
     await sent.getByText('Not yet: secondary-1').waitFor();
+    expect(await sent.innerText()).not.toContain('No node holds');
+    await show(page, { ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, applied: 7 })) });
+    await sent.getByText('No node holds the entry now.').waitFor();
   });
 });
 
@@ -432,6 +435,16 @@ testInBrowser('a refusal is in view and returns its text, and the form survives 
     await page.getByRole('link', { name: 'Overview' }).click();
     const values = ['Message', 'Stream'].map((label) => page.getByLabel(label, { exact: true }).inputValue());
     expect(await Promise.all(values)).toEqual(['newest', 'orders']);
+
+    await page.getByLabel('Type').fill(' Paid ');
+    await page.keyboard.press('Enter');
+    expect(await script(page, (source) => source.asked.at(-1), null)).toMatchObject(['append', { type: 'Paid' }]);
+    await page.getByLabel('Message').fill('next');
+    await script(page, (source, given) => source.answer(given), { ...refusal, detail: 'Conflict.', isFinal: true });
+    await page.getByText('Conflict.').waitFor();
+    await page.getByLabel('Message').fill('');
+    await page.getByRole('button', { name: 'Edit' }).click();
+    expect(await page.getByLabel('Message').inputValue()).toBe('newest');
   });
 });
 

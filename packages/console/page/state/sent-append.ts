@@ -53,11 +53,15 @@ export function canRepeat({ outcome }: SentAppend): boolean {
 
 /**
  * Returns whether the append's texts belong in the form again. The form may send them under a new id, so they
- * stay out of it while the entry may be stored and "Send again" can settle that.
+ * stay out of it if an attempt may have stored the entry.
  */
 export function returnsToForm(outcome: AppendOutcome | null): boolean {
-  if (outcome === null || outcome.status === 'acknowledged') return false;
-  return outcome.isFinal === true || (outcome.status === 'refused' && outcome.stored === false);
+  return outcome?.status === 'refused' && (outcome.isFinal === true || outcome.stored === false);
+}
+
+/** Returns whether an acknowledged entry has vanished from every node that held it, other than by a trim. */
+export function isHeldNowhere({ outcome, holders }: SentAppend): boolean {
+  return outcome?.status === 'acknowledged' && outcome.acks.length > 0 && holders.length === 0;
 }
 
 export interface Progress {

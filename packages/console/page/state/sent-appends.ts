@@ -39,6 +39,11 @@ export class SentAppends {
     return this.appends;
   }
 
+  /** Whether the form has no text of a single append. */
+  get isBlank(): boolean {
+    return this.hasTexts(BLANK);
+  }
+
   edit(field: string, text: string): void {
     this.draft.value = { ...this.draft.value, [field]: text };
   }
@@ -55,6 +60,11 @@ export class SentAppends {
     // Submitting the returned message as well would store it a second time, under a new id.
     if (returnsToForm(outcome)) this.replaceTexts({ from: typed, to: BLANK });
     return this.sendOrReturn({ ...request }, typed);
+  }
+
+  /** Returns the texts of a refused append to the form, unless the user has begun another. */
+  restore({ typed }: Pick<SentAppend, 'typed'>): void {
+    this.replaceTexts({ from: BLANK, to: typed });
   }
 
   /** Returns the duration of an append, or the time for which it has waited so far. */
@@ -74,9 +84,8 @@ export class SentAppends {
   observe(view: ClusterView): void {
     this.view = view;
     for (const sent of this.appends.value) {
-      const isNew = sent.outcome === null && sent.receipt === null;
-      const receipt = isNew ? view.waiting.find(({ id }) => id === sent.request.id) : undefined;
-      if (receipt !== undefined) this.update(sent, { receipt });
+      const receipt = sent.outcome === null ? view.waiting.find(({ id }) => id === sent.request.id) : undefined;
+      if (receipt !== undefined && receipt.acks.length !== sent.receipt?.acks.length) this.update(sent, { receipt });
       void this.holders.get(sent.request)?.observe(view);
     }
   }
@@ -90,13 +99,16 @@ export class SentAppends {
 
   /** Sends an attempt. The texts of a refused one return to the form, unless the user has begun another. */
   private async sendOrReturn(request: SentAppend['request'], typed: Draft): Promise<void> {
-    if (returnsToForm(await this.send(request, typed))) this.replaceTexts({ from: BLANK, to: typed });
+    if (returnsToForm(await this.send(request, typed))) this.restore({ typed });
   }
 
   /** Changes the form only if it has exactly the texts `from`, so that no typed text is lost. */
   private replaceTexts({ from, to }: Readonly<Record<'from' | 'to', Draft>>): void {
-    const draft = this.draft.value;
-    if (Object.entries(from).every(([field, text]) => draft[field] === text)) this.draft.value = { ...draft, ...to };
+    if (this.hasTexts(from)) this.draft.value = { ...this.draft.value, ...to };
+  }
+
+  private hasTexts(texts: Draft): boolean {
+    return Object.entries(texts).every(([field, text]) => this.draft.value[field] === text);
   }
 
   /**
@@ -135,10 +147,10 @@ export class SentAppends {
     return outcome;
   }
 
-  /** Starts with the holders that the outcome names, and forgets those of any former outcome. */
+  /** Starts with the holders that the outcome or the receipt names, and forgets those of any former outcome. */
   private followHolders(sent: SentAppend, outcome: AppendOutcome | null): void {
     const { request } = sent;
-    const acks = outcome?.status === 'acknowledged' ? outcome.acks : [];
+    const acks = outcome?.status === 'acknowledged' ? outcome.acks : ((outcome && sent.receipt?.acks) ?? []);
     this.holders.delete(request);
     this.update(sent, { holders: acks });
     if (outcome === null || outcome.seq === null) return;

@@ -107,6 +107,8 @@ function WriteConcernField({ view: { defaultW = 'all' }, nodes }: FormProps) {
 function requestOf(form: FormData): AppendRequest {
   const text = (name: string) => String(form.get(name) ?? '');
   const number = (name: string) => (text(name) === '' ? null : Number(text(name)));
+  // The filters ignore surrounding spaces, and could not find a name that has them.
+  const name = (field: string) => text(field).trim() || undefined;
   const w = text('w');
   return {
     message: text('message'),
@@ -114,8 +116,8 @@ function requestOf(form: FormData): AppendRequest {
     timeoutMs: number('timeoutMs'),
     id: text('id') || null,
     expectedSeq: number('expectedSeq'),
-    stream: text('stream') || undefined,
-    type: text('type') || undefined,
+    stream: name('stream'),
+    type: name('type'),
     expectedVersion: number('expectedVersion') ?? undefined,
   };
 }

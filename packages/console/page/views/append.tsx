@@ -10,7 +10,7 @@ import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
 import { membersOf, type Tone } from '../state/node-states';
-import { canRepeat, progressOf, type SentAppend, waitsFor } from '../state/sent-append';
+import { canRepeat, isHeldNowhere, progressOf, returnsToForm, type SentAppend, waitsFor } from '../state/sent-append';
 import { AppendForm } from './append-form';
 
 export function Append({ view }: { readonly view: ClusterView }) {
@@ -89,6 +89,7 @@ function Sent({ append, view, nodes }: SentProps) {
           {outcome?.status === 'acknowledged' && outcome.repeated === true && (
             <p class="quiet">A duplicate, so nothing new was stored.</p>
           )}
+          {isHeldNowhere(append) && <p class="tone-bad">No node holds the entry now.</p>}
           {outcome !== null && outcome.status !== 'acknowledged' && <Failure append={append} failure={outcome} />}
         </div>
         <Action append={append} />
@@ -119,7 +120,7 @@ function Failure({ append, failure }: { readonly append: SentAppend; readonly fa
   );
 }
 
-/** Offers to stop waiting for an append in flight, or to send a finished append again. */
+/** Offers to stop waiting for an append in flight, to send a finished one again, or to correct a refused one. */
 function Action({ append }: { readonly append: SentAppend }) {
   const { appends } = useConsole();
   const repeat = ({ currentTarget }: { readonly currentTarget: HTMLElement }): void => {
@@ -134,7 +135,12 @@ function Action({ append }: { readonly append: SentAppend }) {
         Stop waiting
       </button>
     );
-  if (!canRepeat(append)) return null;
+  if (!canRepeat(append))
+    return returnsToForm(append.outcome) && appends.isBlank ? (
+      <button key="restore" type="button" class="button-small" onClick={() => appends.restore(append)}>
+        Edit
+      </button>
+    ) : null;
   return (
     <button
       key="repeat"

@@ -116,6 +116,38 @@ test('an acknowledged append is sent again with its id, and keeps its row', asyn
   expect(appends.list.value).toMatchObject([{ request: first.request, outcome: { repeated: true } }, first]);
 });
 
+test('the text of an acknowledged append stays out of the form if its retry is refused, as after an erasure', async () => {
+  const { appends } = filledIn(ACKNOWLEDGED, FAILURES['in conflict']);
+  await appends.submit(REQUEST);
+  await appends.repeat(appends.list.value[0]);
+  expect(appends.draft.value).toEqual(CLEARED);
+});
+
+test('a refused text returns on request, once the form is empty again', async () => {
+  const { appends } = filledIn(FAILURES['in conflict']);
+  const sending = appends.submit(REQUEST);
+  appends.edit('message', 'next');
+  await sending;
+  const [refused] = appends.list.value;
+  appends.restore(refused);
+  expect([appends.isBlank, appends.draft.value.message]).toEqual([false, 'next']);
+  appends.edit('message', '');
+  appends.restore(refused);
+  expect(appends.draft.value).toEqual(TYPED);
+});
+
+test('the nodes that held a waiting entry still count when its master stops answering', async () => {
+  const answer = Promise.withResolvers();
+  const { appends } = appendsTo(() => answer.promise);
+  const sending = appends.submit({ ...REQUEST, id: 'mine' });
+  for (const acks of [[], ['master']])
+    appends.observe(clusterView({ waiting: [{ seq: 7, id: 'mine', w: 3, acks, sinceMs: 0 }] }));
+  appends.observe(clusterView({ master: null, nodes: [] }));
+  answer.reject(new Refusal('gone', 'unreachable'));
+  await sending;
+  expect(appends.list.value[0].holders).toEqual(['master']);
+});
+
 test('an append is timed by the clock of its source, which may stand still', async () => {
   let nowMs = 5_000;
   const append = (_, signal) => new Promise((_, reject) => signal.addEventListener('abort', reject));
