@@ -147,7 +147,9 @@ export class SentAppends {
     return outcome;
   }
 
-  /** Starts with the holders that the outcome or the receipt names, and forgets those of any former outcome. */
+  /**
+   * Starts with the holders that the outcome or the receipt names, and forgets those of any former outcome.
+   */
   private followHolders(sent: SentAppend, outcome: AppendOutcome | null): void {
     const { request } = sent;
     const acks = outcome?.status === 'acknowledged' ? outcome.acks : ((outcome && sent.receipt?.acks) ?? []);

@@ -120,7 +120,9 @@ function Failure({ append, failure }: { readonly append: SentAppend; readonly fa
   );
 }
 
-/** Offers to stop waiting for an append in flight, to send a finished one again, or to correct a refused one. */
+/**
+ * Offers to stop waiting for an append in flight, to send a finished one again, or to correct a refused one.
+ */
 function Action({ append }: { readonly append: SentAppend }) {
   const { appends } = useConsole();
   const repeat = ({ currentTarget }: { readonly currentTarget: HTMLElement }): void => {
