@@ -77,7 +77,8 @@ export function copyOfOptions<Options extends BulkOptions>(options: Options): Op
   return withInherited(options, OPTIONS);
 }
 
-function withInherited<Given extends object>(given: Given, names: readonly string[]): Given {
+/** Returns a shallow copy that also has these members if they are inherited, as the getters of a class are. */
+export function withInherited<Given extends object>(given: Given, names: readonly string[]): Given {
   const copy: Record<string, unknown> = { ...(given as object) };
   if (Object.getPrototypeOf(given) !== Object.prototype)
     for (const name of names) if (name in given) copy[name] = (given as Record<string, unknown>)[name];

@@ -3,14 +3,14 @@
  * appends and reads JSON values. In the log, `message` stays a string.
  */
 import type { BulkReceipt, Entry, Receipt } from '../answers';
-import { copyOfOptions } from '../append/arguments';
+import { copyOfOptions, withInherited } from '../append/arguments';
 import type { CheckLine } from '../append/check-lines';
 import type { AppendOptions, BulkOptions, NewEntry } from '../append/pending-append';
 import { CONSUME, type ConsumeOptions, type Consumer } from '../consume/consumer';
 import { checkRetry, type Handler, type HandlerOutput, outputOf, type RetryOptions } from '../consume/handling';
 import { warn } from '../consume/run-options';
 import { SUBSCRIBE, type SubscribeOptions, type Subscriber, type Subscription } from '../consume/subscription';
-import { checked, checkFunctions } from '../options';
+import { checked, checkFunctions, type Names } from '../options';
 import { onAbandon } from '../read/abandon';
 import type { ReadOptions } from '../read/read';
 import type { FilteredTailOptions, TailEvent, TailProgress, UnfilteredTailOptions } from '../read/tail';
@@ -179,7 +179,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   ): Consumer {
     const [all, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
-    const { checkValues, skipSeqs, ...options } = checked<typeof all>('consume', all, { ...CONSUME, ...CHECK });
+    const { checkValues, skipSeqs, ...options } = checkedCopy<typeof all>('consume', all, { ...CONSUME, ...CHECK });
     const given = options as ConsumeOptions;
     const decode = batchCheckOf(this.codec, { checkValues, skipSeqs }, (text) => warn(name, given, text));
     const park = options.retry?.park;
@@ -208,7 +208,7 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   subscribe(...rest: WorkerArguments<SubscribeOptions, Subscriber<never, Skipped<never>>>): Subscription {
     const [all, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
-    const { checkValues, skipSeqs, ...options } = checked<typeof all>('subscribe', all, { ...SUBSCRIBE, ...CHECK });
+    const { checkValues, skipSeqs, ...options } = checkedCopy<typeof all>('subscribe', all, { ...SUBSCRIBE, ...CHECK });
     const decode = batchCheckOf(this.codec, { checkValues, skipSeqs }, (text) => warn('', options, text));
     return this.client.subscribe(options, async (entries, context) => {
       const decoded = await decode(entries);
@@ -267,4 +267,9 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
       }
     }
   }
+}
+
+/** Checks a worker's options, and returns them as a plain object, which a spread copies whole. */
+function checkedCopy<Options extends object>(call: string, options: Options, names: Names<Options>): Options {
+  return withInherited(checked(call, options, names), Object.keys(names));
 }

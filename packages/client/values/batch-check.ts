@@ -20,7 +20,7 @@ export interface CheckOptions {
   readonly skipSeqs?: readonly number[] | string | undefined;
 }
 
-/** What the handler of a view's subscription gets beside the tokens. */
+/** The handler of a view's subscription gets this member beside the tokens. */
 export interface Skipped<Read = Entry> {
   /**
    * The batch's entries that `checkValues` or `skipSeqs` has skipped, without a `value`. The handler is

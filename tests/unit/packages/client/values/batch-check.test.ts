@@ -68,6 +68,23 @@ describe.each([
     expect(await run({ checkValues: true, skipSeqs: [1] }, schema)).toMatchObject({ batches: [], stoppedAt: down });
   });
 
+  test('keeps an option that is the getter of a class', async () => {
+    await log.appendMany([paid('1', { stream: 'other' }), paid('2')]);
+    class Options {
+      get prefix() {
+        return 'order-';
+      }
+    }
+    const seqs = [];
+    await using worker = start(
+      log.json(),
+      new Options(),
+      (entries) => void seqs.push(...entries.map(({ seq }) => seq)),
+    );
+    await worker.caughtUp();
+    expect(seqs).toEqual([2]);
+  });
+
   test.each([
     [{ skipSeqs: '15;16' }, 'skipSeqs must be a list of seqs, or a text such as "15,22", not "15;16"'],
     [{ skipSeqs: [0] }, 'skipSeqs must be'],
