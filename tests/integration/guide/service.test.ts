@@ -77,10 +77,13 @@ beyondCi()(
 );
 
 test(
-  'a stop during the rebuild is no failure',
+  'without its log the service is alive but not ready, and a stop during the rebuild is no failure',
   onLog(async ({ proxy, start }) => {
     proxy.partition();
-    const { process } = await start();
+    const service = await start();
+    const { process } = service;
+    await service.until('/readyz', /^503 UnreachableError/);
+    expect(await service.get('/livez')).toBe('200 alive');
     expect([await process.end('SIGTERM'), process.said.stderr]).toEqual([{ code: 0, signal: null }, '']);
   }),
 );
