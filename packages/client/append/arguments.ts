@@ -77,7 +77,7 @@ export function copyOfOptions<Options extends BulkOptions>(options: Options): Op
   return withInherited(options, OPTIONS);
 }
 
-/** Returns a shallow copy that also has these members if they are inherited, as the getters of a class are. */
+/** Returns a shallow copy that includes these members even if they are getters of a class. */
 export function withInherited<Given extends object>(given: Given, names: readonly string[]): Given {
   const copy: Record<string, unknown> = { ...(given as object) };
   if (Object.getPrototypeOf(given) !== Object.prototype)
